@@ -34,7 +34,7 @@ function ensureGuestFilesBackedUp(lab: Lab, guest: Guest): Task {
     guest: name,
     disk: getGuestDisk(lab, guest),
     files: createGuestFileLister(lab)(guest),
-    edits: guest.cluster ? (cluster.laterEdits?.(filterLabToNodes(lab)) ?? []) : [],
+    edits: guest.cluster ? (cluster.deferredEdits?.(filterLabToNodes(lab)) ?? []) : [],
     staging: getHostPaths(lab).staging(guest),
     isUnmanaged: ({ host }) => isUnmanagedFile(host, guest.disk, lab.name),
     isOff: (readers) => hypervisor.isOff(readers, lab, guest),

@@ -14,7 +14,7 @@ import { isLabAbsent } from '../context/lab-not-found.ts';
 import { checkMachineAfterPlan } from '../context/machine-checks.ts';
 import { pullAndPinOciImages } from '../context/oci-images.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
-import { assertEditsApplicable } from '../context/preflight.ts';
+import { assertEditsApplicable } from '../context/applicable-edits.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../context/run.ts';
 import { confirmDirectory } from '../context/sandbox-directory.ts';
 import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
@@ -129,7 +129,7 @@ async function findUnmetDependencies(
   if (await isInStoppedSandbox(context)) return undefined;
   const { hosts, journal, session } = context;
   const planned = await computePlan(listStepsWithDependencies(all, selected), { hosts, evidenceStore: journal });
-  const outstanding = [...planned].filter(([, { is }]) => is === 'change' || is === 'later');
+  const outstanding = [...planned].filter(([, { is }]) => is === 'change' || is === 'pending');
   const prerequisiteIds = findPrerequisiteChapterIds(
     all,
     selected,

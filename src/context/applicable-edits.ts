@@ -2,7 +2,7 @@ import { listHostRequirements } from '../../recipes/hosts/requirements.ts';
 import { getBaseDomainFilePath } from '../../recipes/hosts/base-domain-file.ts';
 import { isInSubnet, parseSubnet } from '../config/addresses.ts';
 import { getGuestDiskHost, type Guest, isDevicePath, type Lab, scopeLabToHost } from '../config/lab.ts';
-import { describeEdit, findRequiredAction, type GuestStates } from '../config/preflight.ts';
+import { describeEdit, findRequiredAction, type GuestStates } from '../config/classify-edits.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { tryParseLabConfig } from '../drivers/parse-lab.ts';

@@ -1,6 +1,6 @@
 import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
-import { classifyEdits, type ConfigEdit } from '../config/preflight.ts';
+import { classifyEdits, type ConfigEdit } from '../config/classify-edits.ts';
 import { migrateStoredLabFile } from '../config/renamed-settings.ts';
 import type { DiscoveredLabState } from '../config/resolve-lab.ts';
 import { tryParseLabConfig } from '../drivers/parse-lab.ts';

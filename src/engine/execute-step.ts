@@ -78,7 +78,7 @@ export async function executeStep(
 ): Promise<StepResult> {
   let assessment = await assessStep(step, run.readContext);
   if (assessment.is === 'met') return { verdict: 'met', changes: assessment.changes };
-  if (assessment.is === 'later')
+  if (assessment.is === 'pending')
     throw new NotReadyError(assessment.waitsFor, `an earlier step has not run: ${assessment.message}`, assessment.hint);
   const execution: Execution = { run, step, reportProgress, approved: [...planned], applied: [], latest: [] };
   let reason: string | undefined;

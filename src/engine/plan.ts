@@ -19,7 +19,7 @@ export type StepAssessment = { readonly changes: readonly BasicChange[] } &
     | { readonly is: 'met' }
     | { readonly is: 'change' }
     // The step cannot be evaluated until `waitsFor` is ready. `changes` lists those that are already known.
-    | { readonly is: 'later'; readonly waitsFor: string; readonly message: string; readonly hint?: string }
+    | { readonly is: 'pending'; readonly waitsFor: string; readonly message: string; readonly hint?: string }
     | { readonly is: 'failed'; readonly error: unknown }
   );
 
@@ -82,8 +82,8 @@ async function planInOrder(steps: readonly Step[], firstPlan: Plan, planning: Pl
     const isReusable = isFinal && (firstAssessment?.is === 'met' || firstAssessment?.is === 'change');
     let assessment: StepAssessment = isReusable ? firstAssessment : await assessStep(step, currentContext);
     // If the host is not running yet, simulate it so that the plan can show the changes.
-    const futureHosts = assessment.is === 'later' && simulateHost?.(step.on);
-    if (assessment.is === 'later' && futureHosts) {
+    const futureHosts = assessment.is === 'pending' && simulateHost?.(step.on);
+    if (assessment.is === 'pending' && futureHosts) {
       const gate = createHostReadinessGate(providers, (step, host) => simulateHost?.(host) !== undefined || isUp(step));
       const futureAssessment = await assessStep(step, { hosts: futureHosts, evidenceStore, overlay, gate });
       if (futureAssessment.is === 'change') assessment = { ...assessment, changes: futureAssessment.changes };
@@ -110,7 +110,7 @@ export async function assessStep(step: Step, readContext: ReadContext): Promise<
     if (!(error instanceof NotReadyError)) return { is: 'failed', error, changes: [] };
     const expectedChanges = expandChanges('run' in step ? step.changes : (step.expectedChanges ?? []));
     return {
-      is: 'later',
+      is: 'pending',
       waitsFor: error.waitsFor,
       message: error.message,
       hint: error.hint,

@@ -24,12 +24,12 @@ export async function addDryRunPreview(
   const run: IsolatedCommandRunner = (argv, input) =>
     runToExit(hosts.host(step.on), buildIsolatedArgv(argv), { input, timeoutMs });
   try {
-    if (assessment.is === 'later' && step.predictChanges)
+    if (assessment.is === 'pending' && step.predictChanges)
       return { ...assessment, changes: expandChanges(await step.predictChanges(readers)) };
     if (assessment.is !== 'change' || !step.preview) return assessment;
     return { is: 'change', changes: [...assessment.changes, ...expandChanges(await step.preview(readers, run))] };
   } catch (error) {
-    return assessment.is === 'later' && error instanceof NotReadyError
+    return assessment.is === 'pending' && error instanceof NotReadyError
       ? assessment
       : { is: 'failed', error, changes: [] };
   }

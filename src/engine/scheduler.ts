@@ -36,7 +36,7 @@ export async function executeDryRun(options: EngineOptions): Promise<SummaryEven
   for (const [step, initial] of planned) {
     if (!selected.includes(step)) continue;
     const assessment = await addDryRunPreview(step, initial, options.hosts, gate);
-    const waitsFor = assessment.is === 'later' ? assessment.waitsFor : undefined;
+    const waitsFor = assessment.is === 'pending' ? assessment.waitsFor : undefined;
     const failure = assessment.is === 'failed' ? toFailure(assessment.error) : undefined;
     report.finished(step, { verdict: assessment.is, changes: assessment.changes, waitsFor, failure });
   }
@@ -73,7 +73,7 @@ export async function executeRun(options: EngineOptions): Promise<SummaryEvent> 
     if (running.size === 0) break;
     await Promise.race(running.keys());
   }
-  for (const step of waiting) report.finished(step, { verdict: 'later' });
+  for (const step of waiting) report.finished(step, { verdict: 'pending' });
   await journal.add({ is: 'ended', isIncomplete: report.hasFailure() || signal?.aborted });
   const summary = report.summary();
   if (signal?.aborted) throw signal.reason instanceof LabError ? signal.reason : new InterruptedError('interrupted');
@@ -161,7 +161,7 @@ function createStepRunner(planned: Plan, options: EngineOptions, report: ReturnT
       const isInterrupted = signal?.aborted && !(error instanceof CommandLostError);
       reportResult(
         isInterrupted
-          ? { verdict: 'later' }
+          ? { verdict: 'pending' }
           : { verdict: 'failed', failure: await toStepFailure(options, step, error) },
       );
     }
@@ -182,16 +182,17 @@ function startReport({ lab, where, chapters, emit }: EngineOptions, dryRun: bool
   const toOutlinedStep = (step: Step) => ({ ...getStepInfo(step), after: step.after.map(({ id }) => id) });
   const outline = chapters.map(({ id, title, steps }) => ({ id, title, steps: steps.map(toOutlinedStep) }));
   emit({ event: 'outline', lab, where, dryRun, chapters: outline });
-  const counts = { met: 0, changed: 0, later: 0, failed: 0 };
+  const counts = { met: 0, change: 0, pending: 0, failed: 0 };
   return {
     hasFailure: () => counts.failed > 0,
     started: (step: Step) => emit({ event: 'started', ...getStepInfo(step) }),
     finished(step: Step, result: StepResult) {
-      counts[result.verdict === 'change' ? 'changed' : result.verdict]++;
+      counts[result.verdict]++;
       emit({ event: 'step', ...getStepInfo(step), changes: [], ms: 0, ...result });
     },
     summary() {
-      const summary: SummaryEvent = { event: 'summary', ...counts };
+      const { met, change, pending, failed } = counts;
+      const summary: SummaryEvent = { event: 'summary', met, changed: change, later: pending, failed };
       emit(summary);
       return summary;
     },

@@ -153,7 +153,7 @@ const needsChanges = (assessment: StepAssessment) =>
 
 /** Returns the unreachable host that prevented an assessment, or its provider's step ID. */
 function findUnreachableHost(assessment: StepAssessment): string | undefined {
-  if (assessment.is === 'later') return assessment.waitsFor;
+  if (assessment.is === 'pending') return assessment.waitsFor;
   return assessment.is === 'failed' && assessment.error instanceof UnreachableError ? assessment.error.host : undefined;
 }
 
@@ -172,7 +172,7 @@ function formatTimeoutMessage(assessment: StepAssessment, seconds: number, hasEx
   if (hasExited) return problems || `the process started by this step exited unexpectedly after ${seconds} s`;
   if (problems) return `timed out after ${seconds} s: ${problems}`;
   const pending =
-    assessment.is === 'later'
+    assessment.is === 'pending'
       ? assessment.waitsFor
       : changes.map((change) => truncateCommand(describeChange(change))).join('; ');
   return `the changes did not take effect within ${seconds} s; still pending: ${pending}`;

@@ -64,7 +64,7 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
 
 /** Checks whether tests and clients run in the sandbox's network, and so can reach every address in the lab. */
 export const canJoinLabNetwork = ({ sandbox, lab }: LabContext): boolean =>
-  sandbox !== undefined && sandbox.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'box';
+  sandbox !== undefined && sandbox.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'host';
 
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and

@@ -55,13 +55,16 @@ export interface ChangeRecord {
 }
 
 /** A finished step as printed by `--json`. */
-export interface StepRecord extends Omit<StepEvent, 'changes' | 'failure'> {
+export interface StepRecord extends Omit<StepEvent, 'verdict' | 'changes' | 'failure'> {
+  /** `later` is the name that the stable `--json` output has for a pending step. */
+  readonly verdict: 'met' | 'change' | 'later' | 'failed';
   readonly changes: readonly ChangeRecord[];
   readonly error?: Failure;
 }
 
 export const toStepRecord = ({ failure, changes, ...step }: StepEvent): StepRecord => ({
   ...step,
+  verdict: step.verdict === 'pending' ? 'later' : step.verdict,
   changes: changes.map(toChangeRecord),
   error: failure,
 });

@@ -181,7 +181,7 @@ async function readSandboxLab(
   const found = { name, hypervisor, host: formatMachine(machine), directory };
   if (!domains) return { ...found, state: 'unknown', why: `${sandbox.state} belongs to another user` };
   // With Xen, the sandbox host's only domain is the dom0.
-  const guests = findDefaultToolstackDriver(hypervisor)?.sandbox === 'machine' ? entry?.guests : domains.count;
+  const guests = findDefaultToolstackDriver(hypervisor)?.sandbox === 'vm' ? entry?.guests : domains.count;
   return { ...found, state: domains.isRunning ? 'running' : 'off', guests };
 }
 

@@ -34,8 +34,8 @@ export interface Failure {
 /** Emitted when a step finishes. `changes` lists the applied changes or, in a dry run, the planned ones. */
 export interface StepEvent extends StepInfo {
   readonly event: 'step';
-  /** `met`: up to date. `later`: the step could not be evaluated yet, or the run ended before it started. */
-  readonly verdict: 'met' | 'change' | 'later' | 'failed';
+  /** `met`: up to date. `pending`: the step could not be evaluated yet, or the run ended before it started. */
+  readonly verdict: 'met' | 'change' | 'pending' | 'failed';
   readonly changes: readonly BasicChange[];
   readonly ms: number;
   readonly waitsFor?: string;
@@ -48,6 +48,7 @@ export interface SummaryEvent {
   readonly event: 'summary';
   readonly met: number;
   readonly changed: number;
+  /** The number of pending steps. The name is part of the stable `--json` output. */
   readonly later: number;
   readonly failed: number;
 }

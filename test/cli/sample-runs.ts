@@ -60,12 +60,12 @@ export const dryRunEvents: readonly EngineEvent[] = [
     ],
   }),
   createStepEvent(key, 'change', { changes: [{ ...file('/etc/cluster/fence_xvm.key', 0o600, SECRET), secret: true }] }),
-  createStepEvent(boot, 'later', {
+  createStepEvent(boot, 'pending', {
     waitsFor: '4.clone-molly',
     changes: [{ is: 'act', message: 'wait for molly to boot', act: async () => {} }],
   }),
-  createStepEvent(other, 'later', { waitsFor: '4.clone-molly' }),
-  createStepEvent(verify, 'later', { waitsFor: '6.boot-molly' }),
+  createStepEvent(other, 'pending', { waitsFor: '4.clone-molly' }),
+  createStepEvent(verify, 'pending', { waitsFor: '6.boot-molly' }),
   ...fenceDaemonSteps.map((info) => createStepEvent(info, 'met')),
   { event: 'summary', met: 8, changed: 3, later: 3, failed: 0 },
 ];
@@ -95,8 +95,8 @@ export const failedRunEvents: readonly EngineEvent[] = [
     },
   }),
   createStepEvent(other, 'change', { ms: 200 }),
-  createStepEvent(verify, 'later', { ms: 0 }),
-  ...fenceDaemonSteps.map((info) => createStepEvent(info, 'later', { ms: 0 })),
+  createStepEvent(verify, 'pending', { ms: 0 }),
+  ...fenceDaemonSteps.map((info) => createStepEvent(info, 'pending', { ms: 0 })),
   { event: 'summary', met: 5, changed: 3, later: 5, failed: 1 },
 ];
 

@@ -194,7 +194,7 @@ test('a wait is aborted when something that must keep running has stopped', asyn
   });
 });
 
-test('a step that needs a host is deferred, and the plan identifies the provider', async () => {
+test('a step that needs a host is pending, and the plan identifies the provider', async () => {
   const boot = createFakeStep(
     'boot',
     [],
@@ -208,7 +208,7 @@ test('a step that needs a host is deferred, and the plan identifies the provider
   });
   const { options, steps } = createEngineHarness([boot, inside]);
   await executeDryRun(options);
-  expect(steps).toMatchObject([{ verdict: 'change' }, { verdict: 'later', waitsFor: 'boot' }]);
+  expect(steps).toMatchObject([{ verdict: 'change' }, { verdict: 'pending', waitsFor: 'boot' }]);
 });
 
 test('a refusal caused by an existing host applies to every read, even before the provider runs', async () => {

@@ -88,7 +88,7 @@ test('later steps see a planned file on its target host', async () => {
 });
 
 test.each([
-  ['is off', [], 'later'],
+  ['is off', [], 'pending'],
   ['is running', ['boot'], 'met'],
 ])(
   'a step in a guest that %s (files: %j) has verdict %s, even if it precedes the boot',
@@ -123,7 +123,7 @@ describe('a verification', () => {
 
     await executeDryRun(options);
 
-    expect(steps).toMatchObject([{ verdict: 'later', waitsFor: 'boot', changes: fence.changes }]);
+    expect(steps).toMatchObject([{ verdict: 'pending', waitsFor: 'boot', changes: fence.changes }]);
   });
 });
 
@@ -149,12 +149,18 @@ describe('on a host that does not exist yet', () => {
     (await host.stat('config')) ? [] : [command(['configure'])];
 
   test('the plan shows the changes that a simulation of the host needs', async () => {
-    expect(await planOnNewHost(needsConfig, [])).toMatchObject({ verdict: 'later', changes: [command(['configure'])] });
+    expect(await planOnNewHost(needsConfig, [])).toMatchObject({
+      verdict: 'pending',
+      changes: [command(['configure'])],
+    });
   });
 
   test('the plan shows the expected changes if no simulation finds any', async () => {
-    expect(await planOnNewHost(needsConfig)).toMatchObject({ verdict: 'later', changes: expectedChanges });
-    expect(await planOnNewHost(needsConfig, ['config'])).toMatchObject({ verdict: 'later', changes: expectedChanges });
+    expect(await planOnNewHost(needsConfig)).toMatchObject({ verdict: 'pending', changes: expectedChanges });
+    expect(await planOnNewHost(needsConfig, ['config'])).toMatchObject({
+      verdict: 'pending',
+      changes: expectedChanges,
+    });
   });
 
   test.each([

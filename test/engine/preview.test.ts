@@ -13,7 +13,7 @@ const previewed = command(['previewed']);
 const predicted = command(['predicted']);
 const met: StepAssessment = { is: 'met', changes: [] };
 const change: StepAssessment = { is: 'change', changes: [planned] };
-const later: StepAssessment = { is: 'later', waitsFor: 'molly', message: 'molly is off', changes: [planned] };
+const pending: StepAssessment = { is: 'pending', waitsFor: 'molly', message: 'molly is off', changes: [planned] };
 const bothHooks = { preview: async () => [previewed], predictChanges: async () => [predicted] };
 
 function addPreview(assessment: StepAssessment, hooks: Partial<Task>, host: Partial<Host> = {}) {
@@ -23,13 +23,13 @@ function addPreview(assessment: StepAssessment, hooks: Partial<Task>, host: Part
 
 test.for<[string, StepAssessment, StepAssessment]>([
   ['appends the preview to a pending step’s changes', change, { ...change, changes: [planned, previewed] }],
-  ['replaces a deferred step’s changes with the prediction', later, { ...later, changes: [predicted] }],
+  ['replaces a pending step’s changes with the prediction', pending, { ...pending, changes: [predicted] }],
   ['leaves an up-to-date step alone', met, met],
 ])('a dry run %s', async ([, assessment, expected]) => {
   expect(await addPreview(assessment, bothHooks)).toEqual(expected);
 });
 
-test.for([change, later])('a step without hooks keeps its assessment: $is', async (assessment) => {
+test.for([change, pending])('a step without hooks keeps its assessment: $is', async (assessment) => {
   expect(await addPreview(assessment, {})).toBe(assessment);
 });
 
@@ -52,8 +52,8 @@ test('a preview can read from the host and run isolated commands', async () => {
 });
 
 test.for<[string, StepAssessment, Error, boolean]>([
-  ['a prediction may find its host not ready', later, new NotReadyError('molly'), false],
-  ['any other error in a prediction fails the step', later, new Error('bug'), true],
+  ['a prediction may find its host not ready', pending, new NotReadyError('molly'), false],
+  ['any other error in a prediction fails the step', pending, new Error('bug'), true],
   ['any error in a preview fails the step', change, new NotReadyError('molly'), true],
 ])('%s', async ([, assessment, error, fails]) => {
   const reject = () => Promise.reject(error);

@@ -131,7 +131,7 @@ describe('concurrent steps', () => {
 
     await executeRun(options);
 
-    expect(getStepVerdicts(steps)).toEqual({ bad: 'failed', slow: 'change', next: 'later' });
+    expect(getStepVerdicts(steps)).toEqual({ bad: 'failed', slow: 'change', next: 'pending' });
     expect(steps.at(-1)).toMatchObject({ changes: [], ms: 0 });
   });
 });
@@ -147,7 +147,7 @@ describe('an aborted run', () => {
 
     await expect(executeRun({ ...options, signal: controller.signal })).rejects.toThrow(error);
 
-    expect(getStepVerdicts(steps)).toEqual({ first: 'change', second: 'later' });
+    expect(getStepVerdicts(steps)).toEqual({ first: 'change', second: 'pending' });
     expect(events.filter(({ event }) => event === 'started')).toHaveLength(1);
   });
 
@@ -162,7 +162,7 @@ describe('an aborted run', () => {
     await expect(executeRun({ ...options, signal: controller.signal })).rejects.toThrow(InterruptedError);
 
     expect(writes).toEqual([]);
-    expect(getStepVerdicts(steps)).toEqual({ one: 'later' });
+    expect(getStepVerdicts(steps)).toEqual({ one: 'pending' });
   });
 });
 
@@ -178,7 +178,7 @@ describe('before the first change', () => {
     const first = createActionStep('first', []);
 
     expect(await runForVerdicts(first, createThrowingStep('disk', [first], new UnmanagedObjectError('no')))).toEqual({
-      first: 'later',
+      first: 'pending',
       disk: 'failed',
     });
   });
@@ -192,7 +192,7 @@ describe('before the first change', () => {
       createThrowingStep('disk', [met], new RefusedError('in use')),
     );
 
-    expect(verdicts).toEqual({ other: 'later', met: 'later', disk: 'failed' });
+    expect(verdicts).toEqual({ other: 'pending', met: 'pending', disk: 'failed' });
   });
 
   test('a refusal does not stop the run if an earlier step may remove its cause', async () => {
@@ -212,7 +212,7 @@ describe('before the first change', () => {
       createThrowingStep('name', [], new OwnedByOtherLabError('no')),
     );
 
-    expect(verdicts).toEqual({ disk: 'later', name: 'failed' });
+    expect(verdicts).toEqual({ disk: 'pending', name: 'failed' });
   });
 
   test('there is no prompt unless a change is destructive', async () => {
@@ -316,7 +316,7 @@ describe('a manually edited file', () => {
 
     await executeRun({ ...options, approveOverwrite });
 
-    expect(getStepVerdicts(steps)).toEqual({ other: 'later', risky: 'failed' });
+    expect(getStepVerdicts(steps)).toEqual({ other: 'pending', risky: 'failed' });
     expect(steps[0]?.failure?.message).toBe('molly:hosts has been modified since lab last wrote it');
     expect(steps[0]?.failure?.hint).toContain('keep a backup at hosts.1');
     expect(writes).toEqual([]);

@@ -128,8 +128,8 @@ test('two instances overlap until the first one receives its last request', () =
 
 describe('the fenced guests checker', () => {
   const bootIds = (molly: string, frederick: string) => new Map(Object.entries({ molly, frederick }));
-  const runChecker = (bootsAfter: FenceTestBootIds['bootsAfter'], ...losers: readonly string[]) =>
-    createFencedGuestsChecker({ bootsBefore: bootIds('m', 'f'), bootsAfter, losers })([]);
+  const runChecker = (bootsAfter: FenceTestBootIds['bootsAfter'], ...fencedGuests: readonly string[]) =>
+    createFencedGuestsChecker({ bootsBefore: bootIds('m', 'f'), bootsAfter, fencedGuests })([]);
 
   test('passes if exactly the fenced guests have rebooted', () => {
     expect(runChecker(bootIds('m', 'new'), 'frederick')).toEqual([]);

@@ -20,7 +20,7 @@ import { buildRecord, buildViolation, exempt, judgeHistory, judgeRecord, listRes
 describe('false passes', () => {
   const packaged = { packagedAgentIds: ['server'] };
   const promotable = { expectations: [promotableWeb] };
-  const crash = { reaction: 'restarts', isGentle: true, breaksResource: true } as const;
+  const crash = { reaction: 'restarts', recoversWithoutFencing: true, breaksResource: true } as const;
   const failures = [buildFailedAction('a', 'start error')];
 
   test('a service must accept writes again after a failover', () => {

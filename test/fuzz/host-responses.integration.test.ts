@@ -106,7 +106,7 @@ describe.each(worlds)('%s', (_, lab, createWorld) => {
           throw new Error(step.id, { cause: stepPlan.error });
         // No value computed from a non-number may reach the user.
         if (stepPlan.is === 'failed') expect(String(stepPlan.error)).not.toMatch(/NaN|undefined|\[object/);
-        if (stepPlan.is !== 'change' && stepPlan.is !== 'later') continue;
+        if (stepPlan.is !== 'change' && stepPlan.is !== 'pending') continue;
         for (const change of stepPlan.changes) {
           expect(getChangeFingerprint(change)).not.toMatch(/undefined|NaN|\[object/);
           if (change.is === 'file') formatFileDiff(change);

@@ -65,7 +65,7 @@ export function findEditRule(key: string): EditRule | undefined {
 function describeEditRule(key: string): string {
   const { effect = '', isOptional, exceptions = [] } = findEditRule(key) ?? editRules[`${key}.NAME`] ?? {};
   const usual = effect.replace('-', ' ');
-  if (isOptional) return `deferred until the next ${usual}`;
+  if (isOptional) return `applied at the next ${usual}`;
   const cases = exceptions.map((other) => `${other.effect.replace('-', ' ')} ${other.condition}`);
   return cases.length === 0 ? usual : [...cases, `otherwise ${usual}`].join('; ');
 }

@@ -130,7 +130,7 @@ export const misconfigurations: readonly Misconfiguration[] = [
   },
   {
     name: 'on-fail-block',
-    only: 'risks,crash,keeps-crashing',
+    only: 'risks,crash,repeated-crash',
     wrong: buildPacemakerLab({ resources: web({ monitor: 'interval="3s" on-fail="block"' }) }),
     message: [/^warning risks: predicted: .*on-fail=block/, /^failed crash: .*on-fail=block/],
     right: buildPacemakerLab({ resources: web({ meta: 'migration-threshold=2 failure-timeout=10min' }) }),

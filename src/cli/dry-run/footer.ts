@@ -9,7 +9,7 @@ import { type PlanSummarySection, formatPlanSummary } from './plan-summary.ts';
 
 /** Whether a step is pending with no expected files, so that nothing is known about its host. */
 const isUnplanned = ({ verdict, changes }: StepEvent) =>
-  verdict === 'later' && !changes.some(({ is }) => is === 'file');
+  verdict === 'pending' && !changes.some(({ is }) => is === 'file');
 
 /** Formats the end of a dry run: the change summary, and what could not be planned yet. */
 export function formatPlanFooter(

@@ -33,7 +33,7 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
     ]);
 
   const isInGuest = ({ step, visible }: DisplayedStep) =>
-    step.verdict === 'later' && visible.length > 0 && isGuestInPlan(step.host, plan);
+    step.verdict === 'pending' && visible.length > 0 && isGuestInPlan(step.host, plan);
   const firstInGuests = remaining.find(({ steps }) => steps.some(isInGuest));
   const body = remaining.flatMap((item) => [
     item === firstInGuests

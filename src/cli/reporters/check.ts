@@ -1,5 +1,6 @@
 import type { CheckListener, CoverageGap } from '../../experiment/check/check-run.ts';
 import type { LabCheckSummary } from '../../experiment/check/run-check.ts';
+import { getStableScenarioName } from '../../experiment/check/scenario-aliases.ts';
 import { listResultDetails, type ScenarioResult } from '../../experiment/verdict/render/results.ts';
 import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
@@ -122,7 +123,14 @@ export function createJsonCheckView(): CheckView {
     onResource: print,
     onInfo: print,
     onProgress: waitProgressLine.setActivity,
-    onResult: print,
+    onResult(result) {
+      const { scenario, repeats } = result;
+      print({
+        ...result,
+        scenario: getStableScenarioName(scenario),
+        repeats: repeats && getStableScenarioName(repeats),
+      });
+    },
     onEnd(outcome) {
       const { results, gaps, error, report } = outcome;
       print({ event: 'summary', scenarios: results.length, ...countVerdicts(outcome), gaps, error, report });

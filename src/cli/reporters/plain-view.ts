@@ -103,11 +103,11 @@ export class PlainRunView {
     const { verdict, changes } = step;
     const dryRun = this.#history.outline?.dryRun ?? false;
     // Only a dry run prints pending steps. After a real run, the summary lists them.
-    if (verdict === 'later' && !dryRun) return;
+    if (verdict === 'pending' && !dryRun) return;
     if (verdict === 'met' && this.#isBrief) return;
     this.#print(chapter, this.#formatStep(step, dryRun));
     if (!dryRun) return;
-    if (verdict === 'later' && changes.length > 0)
+    if (verdict === 'pending' && changes.length > 0)
       this.#write(this.#paint('dim', '           planned changes (applied only if still needed):'));
     for (const change of changes) this.#write(this.#colourDiff(indentLines(formatChange(change), 11)));
   }
@@ -126,7 +126,7 @@ export class PlainRunView {
       change: [dryRun ? 'change' : 'changed', 'green'] as const,
       passed: ['passed', 'green'] as const,
       skipped: ['skipped', 'yellow'] as const,
-      later: ['pending', 'yellow'] as const,
+      pending: ['pending', 'yellow'] as const,
       failed: ['FAILED', 'red'] as const,
     }[getStepOutcome(step)];
     const details = [

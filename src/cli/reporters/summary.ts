@@ -44,7 +44,7 @@ export class RunTracker {
 
   /** Returns the unfinished steps in outline order. */
   remaining(): StepInfo[] {
-    const ended = new Set(this.ended.flatMap(({ verdict, id }) => (verdict === 'later' ? [] : [id])));
+    const ended = new Set(this.ended.flatMap(({ verdict, id }) => (verdict === 'pending' ? [] : [id])));
     return (this.outline?.chapters ?? []).flatMap(({ steps }) => steps.filter(({ id }) => !ended.has(id)));
   }
 
@@ -52,7 +52,7 @@ export class RunTracker {
   formatCounts(): string {
     const upToDate = this.listByOutcome('met').length;
     const changed = this.listByOutcome('change').length;
-    const pending = this.listByOutcome('later').length;
+    const pending = this.listByOutcome('pending').length;
     const failed = this.listByOutcome('failed').length;
     const time = `in ${formatElapsed(performance.now() - this.#startedAt)}`;
     if (upToDate === this.outline?.chapters.flatMap(({ steps }) => steps).length)

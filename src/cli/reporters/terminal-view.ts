@@ -65,7 +65,7 @@ export class TerminalRunView {
   }
 
   #listFinishedSteps({ id }: OutlinedChapter) {
-    return this.#history.ended.filter(({ chapter, verdict }) => chapter === id && verdict !== 'later');
+    return this.#history.ended.filter(({ chapter, verdict }) => chapter === id && verdict !== 'pending');
   }
 
   #countRemaining(chapter: OutlinedChapter): number {

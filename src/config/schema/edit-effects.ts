@@ -82,7 +82,7 @@ const sharedStorage: EditRule = {
 };
 
 /**
- * The effect of editing each lab.yaml key. The preflight (../preflight.ts) and the reference page both read this
+ * The effect of editing each lab.yaml key. The preflight (../classify-edits.ts) and the reference page both read this
  * table, and a test fails if the schema has a key that is missing here.
  *
  * A key that ends in NAME stands for adding or removing an entry. Any other key includes everything below it.

@@ -238,7 +238,7 @@ const formatRecreateHint = ({ file, name, host }: Session) =>
  * the dom0. Otherwise it is `lab` itself.
  */
 export function getOuterSandboxLab(lab: Lab): Lab {
-  if (getDrivers(lab).hypervisor.sandbox !== 'machine') return lab;
+  if (getDrivers(lab).hypervisor.sandbox !== 'vm') return lab;
   const text = `name: "${lab.name}"
 hypervisor: kvm
 guests: { xen: { vcpus: 2 } }

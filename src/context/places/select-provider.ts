@@ -57,7 +57,7 @@ export function assertHostsSupportLab(
       'to create the guests in a sandbox instead, run: lab up --host sandbox',
     );
   const isSandbox = lab.machine !== undefined;
-  // `box`: guests run directly on a sandbox host. `machine` (Xen): their host is a VM inside the sandbox host.
+  // `host`: guests run directly on a sandbox host. `vm` (Xen): their host is a VM inside the sandbox host.
   const kind = getDrivers(lab).hypervisor.sandbox;
   if (isSandbox && !kind)
     throw invalidInput(
@@ -71,12 +71,12 @@ export function assertHostsSupportLab(
       'container guests are supported only in a sandbox',
       'omit --host to use a local sandbox, or pass --host ssh://HOST for a remote sandbox',
     );
-  if (kind === 'machine' && lab.machine?.login)
+  if (kind === 'vm' && lab.machine?.login)
     throw invalidInput(
       '--hypervisor',
       'cannot create a Xen sandbox on a remote server',
       'log in to the server and run lab there',
     );
-  if (session.hosts !== undefined && !(isSandbox && kind === 'box'))
+  if (session.hosts !== undefined && !(isSandbox && kind === 'host'))
     throw invalidInput('--hosts', 'this option requires a KVM sandbox', 'omit --host and --hypervisor');
 }

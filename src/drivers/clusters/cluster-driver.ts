@@ -107,7 +107,7 @@ export interface ClusterDriver extends ClusterReader {
   /** Returns the cluster configuration files, which are identical on all guests. */
   guestFiles?(lab: NodesOnlyLab): readonly GuestFileSpec[];
   /** Returns the edits made on running nodes, so that destructive ones can be listed before a guest is adopted. */
-  laterEdits?(lab: NodesOnlyLab): readonly DeferredFileEdit[];
+  deferredEdits?(lab: NodesOnlyLab): readonly DeferredFileEdit[];
   /**
    * Explains why the running cluster cannot be reconfigured to match lab.yaml, or returns undefined if it can.
    * Called before any changes are applied.

@@ -40,10 +40,10 @@ export interface HypervisorDriver {
   /** Returns the host's defaults: its name, directories and SSH key type. */
   host(lab: { readonly name: string; readonly image: { readonly path: string } }): LabHost;
   /**
-   * What lab creates if the machine cannot run this hypervisor directly: a sandbox host (`box`) or a VM inside
-   * one (`machine`). Omitted if neither works.
+   * What lab creates if the machine cannot run this hypervisor directly: a sandbox host (`host`) or a VM inside
+   * one (`vm`). Omitted if neither works.
    */
-  readonly sandbox?: 'box' | 'machine';
+  readonly sandbox?: 'host' | 'vm';
   /** Finds the first lab.yaml key that this hypervisor does not support. Omitted if it supports all of them. */
   findUnsupported?(config: LabConfig): UnsupportedSetting | undefined;
   /**

@@ -56,7 +56,7 @@ const hasWork = (run: CheckRun, { service, selected, scenarios }: ScenarioBatch)
 
 function takesGuestDown({ service, scenarios = [] }: ScenarioBatch): boolean {
   const faults = scenarios.map(([, scenario]) => getFaultByName(scenario.fault('', service, '')[0]));
-  return faults.some(({ isGentle, sparesCluster }) => !isGentle && !sparesCluster);
+  return faults.some(({ recoversWithoutFencing, sparesCluster }) => !recoversWithoutFencing && !sparesCluster);
 }
 
 /** Returns the resources' probed endpoints: `192.168.77.100:80`, or `:80` for whichever guest is active. */

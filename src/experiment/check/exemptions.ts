@@ -3,6 +3,7 @@ import { invalidInput } from '../../model/errors.ts';
 import type { PrimitiveResource } from '../clusters/inspection.ts';
 import type { Exemption } from '../verdict/record.ts';
 import { violationCategories, type ViolationType } from '../verdict/violation.ts';
+import { resolveScenarioAlias } from './scenario-aliases.ts';
 import { agentScenarioGroupName, agentScenarios, listScenarioNames } from './scenarios/all.ts';
 
 /** The violation types that `cluster.accept` may name. Missing data can never be accepted. */
@@ -19,7 +20,8 @@ export function parseAcceptedRisks(lab: Lab): readonly Exemption[] {
   const scenarios = listScenarioNames(lab);
   const unknown = (kind: string, name: string, known: readonly string[]) =>
     invalidInput('cluster.accept in lab.yaml', `unknown ${kind} "${name}"; expected one of: ${known.join(', ')}`);
-  return Object.entries(lab.cluster.accept ?? {}).map(([key, text]) => {
+  return Object.entries(lab.cluster.accept ?? {}).map(([typedKey, text]) => {
+    const key = typedKey.split('/').map(resolveScenarioAlias).join('/');
     const reason = `accepted in lab.yaml: ${text}`;
     if (scenarios.includes(key)) {
       if (key === agentScenarioGroupName) return { type: 'agent-bug', reason };

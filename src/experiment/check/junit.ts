@@ -2,6 +2,7 @@ import { renderJunitXml } from '../report/junit.ts';
 import type { ScenarioFigures } from '../verdict/measure.ts';
 import { formatScenarioResult, type ScenarioResult } from '../verdict/render/results.ts';
 import type { CoverageGap } from './check-run.ts';
+import { getStableScenarioName } from './scenario-aliases.ts';
 
 const suite = 'lab check';
 
@@ -17,7 +18,7 @@ export function renderCheckJunit(
   gaps: readonly CoverageGap[],
   error?: string,
 ): string {
-  const getName = ({ resource, scenario }: ScenarioResult) => `${resource} ${scenario}`;
+  const getName = ({ resource, scenario }: ScenarioResult) => `${resource} ${getStableScenarioName(scenario)}`;
   const hasVerdict = ({ verdict }: ScenarioResult) => verdict !== 'unknown' && verdict !== 'skipped';
   const cases = results.filter(hasVerdict).map((result) => {
     const { verdict, message, ms } = result;

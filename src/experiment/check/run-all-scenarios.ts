@@ -13,7 +13,7 @@ import {
   reportConfigDifferences,
   reportRisks,
   reportUnhealthyCluster,
-} from './preflight.ts';
+} from './initial-checks.ts';
 import { skipPackagedAgents } from './test-agents.ts';
 import { selectWorkerClusters } from './worker-count.ts';
 

@@ -34,6 +34,7 @@ import { listAgentExemptions, parseAcceptedRisks } from './exemptions.ts';
 import { renderCheckJunit } from './junit.ts';
 import { listFailureMessages } from './report-verdicts.ts';
 import { ResultCollector } from './result-collector.ts';
+import { resolveScenarioAlias } from './scenario-aliases.ts';
 import { listScenarioNames } from './scenarios/all.ts';
 import { assertNotSimulated } from '../../context/simulation.ts';
 
@@ -71,7 +72,8 @@ const command = 'lab check';
  * @throws InvalidInputError before any scenario runs
  * @throws ClusterStartError, LockHeldError, DeclinedError, InterruptedError
  */
-export async function runLabCheck(session: Session, options: LabCheckOptions): Promise<LabCheckSummary> {
+export async function runLabCheck(session: Session, given: LabCheckOptions): Promise<LabCheckSummary> {
+  const options = { ...given, only: given.only?.map(resolveScenarioAlias) };
   const lab = loadLabConfig(session);
   const unknown = options.only?.find((name) => !listScenarioNames(lab).includes(name));
   const newName = unknown && renamedScenarios.get(unknown);

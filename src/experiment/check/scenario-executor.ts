@@ -118,7 +118,7 @@ export class ScenarioExecutor {
     for (let count = 1; count < times; count++) {
       await this.#inject({ faults, isRepeat: count > 1, shouldKeepFault: hasStayed });
       const lastAction = this.histories.at(-1)?.periods.at(-1)?.after;
-      if (lastAction !== 'fault') return lastAction !== 'nothing';
+      if (lastAction !== 'fault') return lastAction !== 'setup';
     }
     await this.#inject({ faults, isRepeat: times > 1, reaction: 'moves' });
     return true;

@@ -34,12 +34,19 @@ export async function findUnreadableFiles(
   { context: { hosts }, resources, observer }: ClusterUnderTest,
   history: FaultHistory | undefined,
 ): Promise<readonly Violation[]> {
-  const { isGentle, reaction, victims: [victim] = [], hit = [] } = history?.rule ?? {};
+  const { recoversWithoutFencing, reaction, victims: [victim] = [], affectedResources = [] } = history?.rule ?? {};
   const failedOver = history?.periods.find(({ after }) => after === 'fault')?.samples.at(-1);
-  if (!history || !failedOver || !victim || !isGentle || reaction !== 'moves' || checkHistory(history).length > 0)
+  if (
+    !history ||
+    !failedOver ||
+    !victim ||
+    !recoversWithoutFencing ||
+    reaction !== 'moves' ||
+    checkHistory(history).length > 0
+  )
     return [];
   // A replica logs missing files while it recovers.
-  const moved = resources.filter(({ id, isPromotable }) => hit.includes(id) && !isPromotable);
+  const moved = resources.filter(({ id, isPromotable }) => affectedResources.includes(id) && !isPromotable);
   const server = identifyServer(moved, observer.endpoints);
   const nodes = new Set(moved.flatMap(({ id }) => listGuestsHoldingResource(failedOver, id)));
   try {

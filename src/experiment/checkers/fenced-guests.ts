@@ -7,7 +7,7 @@ export interface FenceTestBootIds {
   /** Boot IDs after recovery. Undefined if the guests did not rejoin, in which case the test has already failed. */
   readonly bootsAfter: ReadonlyMap<string, string> | undefined;
   /** The guests that should have lost power. */
-  readonly losers: readonly string[];
+  readonly fencedGuests: readonly string[];
 }
 
 /**
@@ -17,11 +17,11 @@ export interface FenceTestBootIds {
 export const createFencedGuestsChecker =
   (boots: FenceTestBootIds): HistoryChecker =>
   () => {
-    const { bootsBefore, bootsAfter, losers } = boots;
+    const { bootsBefore, bootsAfter, fencedGuests } = boots;
     if (!bootsAfter) return [];
     return [...bootsBefore].flatMap(([name, before]) => {
       const hasRebooted = bootsAfter.get(name) !== before;
-      if (hasRebooted === losers.includes(name)) return [];
+      if (hasRebooted === fencedGuests.includes(name)) return [];
       return [`fencing: the boot ID shows that ${name} ${hasRebooted ? 'rebooted unexpectedly' : 'never rebooted'}`];
     });
   };

@@ -18,7 +18,7 @@ export interface TcpProbe {
 }
 
 /** How long to wait for the probe's next line. It prints ten per second. */
-const silenceMs = 30_000;
+const responseTimeoutMs = 30_000;
 
 /**
  * Starts probing from the lab's first host, which no guest fault can isolate.
@@ -58,7 +58,7 @@ export function followTcpProbe(argv: Argv, endpoints: readonly string[], signal?
   async function read() {
     const since = attempts.at(-1)?.to ?? -1;
     const hasNewResult = () => Promise.resolve(hasEnded || (attempts.at(-1)?.from ?? -1) > since);
-    const isAlive = await poll(hasNewResult, { timeoutMs: silenceMs, intervalMs: 20, signal });
+    const isAlive = await poll(hasNewResult, { timeoutMs: responseTimeoutMs, intervalMs: 20, signal });
     return isAlive && !hasEnded ? { endpoints, attempts: [...attempts], began } : undefined;
   }
   return { read, stop };

@@ -69,7 +69,10 @@ async function readRiskCauses(scene: FailureContext): Promise<readonly string[]>
   const { tested, history, violations } = scene;
   const [first, ...others] = listMemberHosts(scene);
   const risks = first && (await tested.inspection.readRisks?.([first, ...others], tested.context.lab));
-  const involved = [...violations.flatMap(({ resource }) => resource ?? []), ...(history.rule?.hit ?? [])];
+  const involved = [
+    ...violations.flatMap(({ resource }) => resource ?? []),
+    ...(history.rule?.affectedResources ?? []),
+  ];
   const serviceIds = involved.flatMap((id) => listServiceResourceIds(id, history.expectations));
   return (risks ?? [])
     .filter(({ explains }) => violations.some(({ type }) => type === explains))

@@ -60,7 +60,7 @@ async function readServerEvidence({ tested, history, sample, violations }: Failu
 
 /** A replicated service is meant to write to local disks, so this applies only to one that moves with its data. */
 async function readDataEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
-  const resources = tested.resources.filter(({ id }) => history.rule?.hit.includes(id));
+  const resources = tested.resources.filter(({ id }) => history.rule?.affectedResources.includes(id));
   const mountOrder = findMountOrderEvidence(resources, tested.observer.endpoints);
   if (mountOrder.length > 0) return mountOrder;
   const node = resources

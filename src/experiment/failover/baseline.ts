@@ -7,7 +7,7 @@ import { HistoryRecorder } from './history-recorder.ts';
 import type { FaultHistory, PeriodTimeouts } from './history.ts';
 
 /** Timeouts on an idle machine. They are short because `lab up` has already waited for the cluster. */
-const shortLimits = { patienceMs: 5000, silenceMs: 15_000, longestMs: 60_000 };
+const shortLimits = { reactionTimeoutMs: 5000, responseTimeoutMs: 15_000, maxBusyMs: 60_000 };
 
 /** The cluster's state before the first fault. */
 export interface ClusterBaseline {

@@ -98,9 +98,11 @@ export function openCheckpoint(tested: ClusterUnderTest, name: string, isHealthy
     await cluster.observer.disconnect();
     const recorder = new HistoryRecorder(cluster);
     // A cluster that cannot become healthy only needs to settle.
-    const limits = isHealthy ? { steadyMs: cluster.inspection.stabilityWindowMs } : { patienceMs: 0, silenceMs: 0 };
+    const limits = isHealthy
+      ? { steadyMs: cluster.inspection.stabilityWindowMs }
+      : { reactionTimeoutMs: 0, responseTimeoutMs: 0 };
     const isInterrupted = context.session.signal?.aborted;
-    const hasRecovered = await recorder.waitUntilHealthy(isInterrupted ? { longestMs: interruptedWaitMs } : limits);
+    const hasRecovered = await recorder.waitUntilHealthy(isInterrupted ? { maxBusyMs: interruptedWaitMs } : limits);
     if (!isHealthy || (isInterrupted && !hasRecovered)) return;
     if (hasRecovered) return clearRestoreFailures(cluster, recorder.lastSample.reported.failed);
     await recorder.collectEvidence();

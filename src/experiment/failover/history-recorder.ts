@@ -41,7 +41,7 @@ const sampleIntervalMs = { short: 300, long: 750 };
 /** The maximum age of the probe results that a verdict is based on. */
 const maxProbeAgeMs = 1500;
 /** Timeouts on an idle machine. */
-const defaultTimeouts = { silenceMs: 45_000, startMs: 5000, longestMs: 300_000 };
+const defaultTimeouts = { responseTimeoutMs: 45_000, startMs: 5000, maxBusyMs: 300_000 };
 /** A leader that resumes, or returns from a network partition, needs time to learn of its successor. */
 const stepDownMs = 10_000;
 /** Raft leaders typically step down within two election timeouts. MongoDB's is the longest at 10 s. */
@@ -89,7 +89,7 @@ export class HistoryRecorder {
    * @throws InterruptedError
    */
   async waitUntilHealthy(limits: Partial<PeriodTimeouts> = {}): Promise<boolean> {
-    await this.#observe({ after: 'nothing', message: '', at: Date.now() }, limits);
+    await this.#observe({ after: 'setup', message: '', at: Date.now() }, limits);
     return checkPeriod(this.history, this.#lastPeriod).length === 0;
   }
 
@@ -215,17 +215,17 @@ export class HistoryRecorder {
   ): Promise<PeriodProgress> {
     const { context, inspection } = this.#tested;
     const timeoutScale = await getObserverTimeoutScale(context);
-    const patienceMs = Math.max(
+    const reactionTimeoutMs = Math.max(
       inspection.recoversWithinMs,
       ...this.#resources.map((resource) => resource.reactsWithinMs),
     );
     const limits: PeriodTimeouts = {
-      patienceMs: patienceMs * timeoutScale,
-      silenceMs: defaultTimeouts.silenceMs * timeoutScale,
+      reactionTimeoutMs: reactionTimeoutMs * timeoutScale,
+      responseTimeoutMs: defaultTimeouts.responseTimeoutMs * timeoutScale,
       startMs: defaultTimeouts.startMs * timeoutScale,
       stepDownMs: action.after === 'end' && !inspection.fences ? stepDownMs * timeoutScale : 0,
       staleLeaderMs: inspection.fences || inspection.inherentSplitBrain ? 0 : staleLeaderMs * timeoutScale,
-      longestMs: defaultTimeouts.longestMs * timeoutScale,
+      maxBusyMs: defaultTimeouts.maxBusyMs * timeoutScale,
       ...overrides,
       // The next fault must not coincide with a failback in progress.
       steadyMs: Math.max(
@@ -244,11 +244,7 @@ export class HistoryRecorder {
       action.message === ''
         ? 'waiting for the cluster to become healthy'
         : `observing the cluster after "${action.message}"`;
-    return awaitWithProgress(
-      context.session,
-      () => what,
-      this.#takeSamples(action.after === 'nothing' ? 0 : Date.now()),
-    );
+    return awaitWithProgress(context.session, () => what, this.#takeSamples(action.after === 'setup' ? 0 : Date.now()));
   }
 
   /** @param disruptedAt - when the cluster was last disrupted, in epoch milliseconds, or 0 before the fault */
@@ -305,7 +301,7 @@ export class HistoryRecorder {
    */
   #listFailedActions(): readonly FailedAction[] {
     const { periods } = this.history;
-    const begin = periods.length === 1 ? 'nothing' : 'fault';
+    const begin = periods.length === 1 ? 'setup' : 'fault';
     const since = periods.find(({ after }) => after === begin)?.at ?? Infinity;
     const events = since === Infinity ? [] : (this.#runner?.events() ?? []);
     return events.flatMap((event) => {

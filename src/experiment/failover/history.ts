@@ -83,9 +83,9 @@ export interface PeriodTimeouts {
   /** How long the expected state must last. It must also appear in at least two samples. */
   readonly steadyMs: number;
   /** How long the cluster may appear idle before it reacts. */
-  readonly patienceMs: number;
+  readonly reactionTimeoutMs: number;
   /** How long an unresponsive guest or server is assumed to be merely slow. */
-  readonly silenceMs: number;
+  readonly responseTimeoutMs: number;
   /** How long a stopped cluster stack is assumed to be about to start. */
   readonly startMs: number;
   /** How long a guest that has not rebooted may hold on to a resource that another guest has taken over. */
@@ -93,7 +93,7 @@ export interface PeriodTimeouts {
   /** How long a replaced leader is given to step down while the fault lasts. Default: 0. */
   readonly staleLeaderMs?: number;
   /** How long a cluster may be busy. */
-  readonly longestMs: number;
+  readonly maxBusyMs: number;
 }
 
 /**
@@ -104,8 +104,8 @@ export type RecoveryAction = 'boot' | 'rejoin' | 'start';
 
 /** The observations that follow one action by `lab`. */
 export interface ObservationPeriod {
-  /** `nothing` is the period before the fault, and `end` is the period after it is cleared. */
-  readonly after: 'nothing' | 'fault' | 'end' | RecoveryAction;
+  /** `setup` is the period before the fault, and `end` is the period after it is cleared. */
+  readonly after: 'setup' | 'fault' | 'end' | RecoveryAction;
   /** The action, such as `lab fault power molly`. */
   readonly message: string;
   readonly at: number;
@@ -145,23 +145,23 @@ export interface FailoverRule {
   /** The guests targeted by the fault. */
   readonly victims: readonly string[];
   /** The resources that must react. */
-  readonly hit: readonly string[];
+  readonly affectedResources: readonly string[];
   /** How the cluster detects the fault. */
-  readonly notices: 'at once' | 'by a monitor' | 'by a lost node';
+  readonly detectedBy: 'immediate' | 'monitor' | 'node-loss';
   /** How long detection may take. */
-  readonly noticeMs: number;
+  readonly detectionTimeoutMs: number;
   /** Set if the cluster must cope without fencing. */
-  readonly isGentle?: boolean;
+  readonly recoversWithoutFencing?: boolean;
   /** Set if the fault breaks a resource, so monitor failures are expected. */
   readonly breaksResource?: boolean;
   /** Set if the fault disconnects one network, but leaves the guest running and reachable on the others. */
   readonly sparesCluster?: boolean;
-  /** Set if the configuration calls for fencing despite `isGentle`. */
+  /** Set if the configuration calls for fencing despite `recoversWithoutFencing`. */
   readonly mayFence?: boolean;
   /** Set if the samples must show the victims losing power or freezing. */
   readonly halts?: boolean;
   /** If set, the cluster must fence exactly one of these guests. If empty, no node may be fenced or lost. */
-  readonly losers?: readonly string[];
+  readonly fencingCandidates?: readonly string[];
 }
 
 export interface FaultHistory {

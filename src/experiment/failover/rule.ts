@@ -36,14 +36,14 @@ const dampenMs = 20_000;
 /** Returns the guests that a fault targets and the resources that must react. */
 function findAffected({ fault, targets, running, before, view }: FailoverRuleInput) {
   if (!isResourceFault(fault)) {
-    const hit = running.filter(({ id }) =>
+    const affected = running.filter(({ id }) =>
       listGuestsHoldingResource(before, id).some((guest) => targets.includes(guest)),
     );
-    return { victims: targets, hit };
+    return { victims: targets, affected };
   }
   const isNamed = ({ id }: { readonly id: string }) => targets.includes(id);
-  const hit = running.filter((resource) => isNamed(resource) || resource.primitives.some(isNamed));
-  return { victims: targets.flatMap((id) => listActiveInstances(view, id)[0]?.guest ?? []), hit };
+  const affected = running.filter((resource) => isNamed(resource) || resource.primitives.some(isNamed));
+  return { victims: targets.flatMap((id) => listActiveInstances(view, id)[0]?.guest ?? []), affected };
 }
 
 /** Returns the longest monitor interval that `lab` waits for, in milliseconds. */
@@ -57,13 +57,14 @@ export const getSlowestMonitorMs = (resources: readonly TopLevelResource[]): num
 
 function getDetection(
   { fault, fences, tokenMs }: FailoverRuleInput,
-  hit: readonly TopLevelResource[],
-): Pick<FailoverRule, 'notices' | 'noticeMs'> {
-  if (fences && fault.breaksResource) return { notices: 'by a monitor', noticeMs: getSlowestMonitorMs(hit) };
+  affected: readonly TopLevelResource[],
+): Pick<FailoverRule, 'detectedBy' | 'detectionTimeoutMs'> {
+  if (fences && fault.breaksResource)
+    return { detectedBy: 'monitor', detectionTimeoutMs: getSlowestMonitorMs(affected) };
   // corosync needs little more than two token timeouts.
-  if (fences && !fault.isGentle && !fault.sparesCluster)
-    return { notices: 'by a lost node', noticeMs: 60_000 + 10 * tokenMs };
-  return { notices: 'at once', noticeMs: 0 };
+  if (fences && !fault.recoversWithoutFencing && !fault.sparesCluster)
+    return { detectedBy: 'node-loss', detectionTimeoutMs: 60_000 + 10 * tokenMs };
+  return { detectedBy: 'immediate', detectionTimeoutMs: 0 };
 }
 
 /** Determines what must happen after a fault and how long to wait for it. */
@@ -72,20 +73,20 @@ export function buildFailoverRule(input: FailoverRuleInput): {
   readonly limits: Partial<PeriodTimeouts>;
 } {
   const { fault, fences, running, timeoutScale } = input;
-  const { isGentle, breaksResource, halts, sparesCluster } = fault;
-  const { victims, hit } = findAffected(input);
-  const reachesThreshold = hit.some(({ primitives }) =>
+  const { recoversWithoutFencing, breaksResource, halts, sparesCluster } = fault;
+  const { victims, affected } = findAffected(input);
+  const reachesThreshold = affected.some(({ primitives }) =>
     primitives.some((primitive) => primitive.threshold === 1 && input.targets.includes(primitive.id)),
   );
   const reaction = input.reaction ?? (breaksResource && reachesThreshold ? 'moves' : fault.reaction) ?? 'may-move';
-  const mayFence = breaksResource && hit.some(({ fencesOnFailure }) => fencesOnFailure);
-  const ids = hit.map(({ id }) => id);
-  const flags = { isGentle, breaksResource, mayFence, halts, sparesCluster };
-  const rule = { reaction, victims, hit: ids, ...getDetection(input, hit), ...flags };
+  const mayFence = breaksResource && affected.some(({ fencesOnFailure }) => fencesOnFailure);
+  const ids = affected.map(({ id }) => id);
+  const flags = { recoversWithoutFencing, breaksResource, mayFence, halts, sparesCluster };
+  const rule = { reaction, victims, affectedResources: ids, ...getDetection(input, affected), ...flags };
   // Only a monitor can detect the loss of a network that the cluster itself does not use.
   const networkDetectionMs = fences && sparesCluster ? getSlowestMonitorMs(running) + dampenMs : 0;
-  const patienceMs =
-    Math.max(5000, ...hit.map(({ reactsWithinMs }) => reactsWithinMs)) * timeoutScale + networkDetectionMs;
+  const reactionTimeoutMs =
+    Math.max(5000, ...affected.map(({ reactsWithinMs }) => reactsWithinMs)) * timeoutScale + networkDetectionMs;
   if (reaction === 'may-move') return { rule, limits: { steadyMs: mayMoveDurationMs } };
-  return { rule, limits: { patienceMs, steadyMs: fences ? 0 : soleLeaderMs } };
+  return { rule, limits: { reactionTimeoutMs, steadyMs: fences ? 0 : soleLeaderMs } };
 }

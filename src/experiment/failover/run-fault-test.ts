@@ -114,8 +114,10 @@ async function injectAndObserve(
   };
   const commands = options.faults.map(formatFaultCommand).join(', ');
   const mayMove = rule.reaction === 'may-move';
-  const hit = rule.hit.filter((id) => (options.resources ?? running).some((resource) => resource.id === id));
-  const { state } = await recorder.observeFault(commands, at, { ...rule, hit }, limits);
+  const affectedResources = rule.affectedResources.filter((id) =>
+    (options.resources ?? running).some((resource) => resource.id === id),
+  );
+  const { state } = await recorder.observeFault(commands, at, { ...rule, affectedResources }, limits);
   // During packet loss, a client may get no response even though nothing is wrong.
   if (state === 'settled' && !mayMove) await readClients(false);
   await recorder.collectEvidence();

@@ -5,7 +5,7 @@ export const failMonitorFault: Fault = {
   description: 'mark a running resource as failed',
   expectedEffect: 'the cluster restarts the resource',
   requires: 'Pacemaker',
-  isGentle: true,
+  recoversWithoutFencing: true,
   breaksResource: true,
   reaction: 'restarts',
   randomArgs: [],

@@ -37,8 +37,8 @@ export interface Fault {
   /** Set if the second argument lists the guests to separate the target from, and defaults to all others. */
   readonly takesPeers?: true;
   /** Whether the cluster must recover by stopping and starting resources, without fencing. */
-  readonly isGentle?: true;
-  /** Whether a gentle fault makes a resource fail. */
+  readonly recoversWithoutFencing?: true;
+  /** Whether the fault makes a resource fail, which the cluster must repair without fencing. */
   readonly breaksResource?: true;
   /**
    * How many leading arguments are part of the fault's ID (default: 1). Reusing an ID replaces the active fault.

@@ -6,7 +6,7 @@ export const killResourceFault: Fault = {
   description: "kill a resource's processes",
   expectedEffect: 'the next monitor operation fails and the cluster restarts the resource',
   requires: 'Pacemaker or `cluster.units`',
-  isGentle: true,
+  recoversWithoutFencing: true,
   breaksResource: true,
   reaction: 'restarts',
   randomArgs: [],

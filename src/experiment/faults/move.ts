@@ -5,7 +5,7 @@ export const moveResourceFault: Fault = {
   description: 'move a resource, or its promoted role, off its current guest, e.g. `move db`',
   expectedEffect: 'the cluster stops or demotes the resource, then starts or promotes it on another guest',
   requires: 'Pacemaker',
-  isGentle: true,
+  recoversWithoutFencing: true,
   reaction: 'moves',
   randomArgs: [],
   buildCommands: (request) =>

@@ -5,7 +5,7 @@ export const standbyFault: Fault = {
   description: 'put a node in standby',
   expectedEffect: "the cluster moves the node's resources to other nodes",
   requires: 'Pacemaker',
-  isGentle: true,
+  recoversWithoutFencing: true,
   reaction: 'moves',
   randomArgs: [],
   buildCommands: (request) => buildGuestFaultCommands(request, ...getAdminOperation(request, 'standby')),

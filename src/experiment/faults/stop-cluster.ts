@@ -5,7 +5,7 @@ export const stopClusterFault: Fault = {
   description: 'gracefully stop the cluster stack on a guest',
   expectedEffect: 'resources move to other guests and no node is fenced',
   requires: 'Pacemaker or `cluster.units`',
-  isGentle: true,
+  recoversWithoutFencing: true,
   reaction: 'moves',
   randomArgs: [],
   buildCommands: (request) => buildGuestFaultCommands(request, ...getAdminOperation(request, 'leave')),

@@ -7,7 +7,7 @@ export const stopUnitFault: Fault = {
   description: 'stop one systemd unit of a non-Pacemaker service and keep it stopped, e.g. `stop-unit k1 haproxy`',
   expectedEffect: 'the service recovers, usually on another guest',
   requires: '`cluster.units`',
-  isGentle: true,
+  recoversWithoutFencing: true,
   idArgCount: 2,
   reaction: 'restarts',
   buildCommands(request) {

@@ -15,20 +15,20 @@ import { clusterReactionTimeoutMs, type FenceTestObserver } from './fence-test-o
 
 /**
  * Samples the cluster until there is a verdict, then checks the shared disk before anything is repaired.
- * @param losers - the cluster must fence exactly one of these guests, or none at all if the list is empty
+ * @param fencingCandidates - the cluster must fence exactly one of these guests, or none at all if the list is empty
  * @param steadyMs - how long the expected state must persist
  * @throws AnomalyError
  */
 export async function assertFenceOutcome(
   observer: FenceTestObserver,
-  losers: readonly Guest[],
+  fencingCandidates: readonly Guest[],
   steadyMs = 0,
 ): Promise<void> {
   const samples: ClusterSample[] = [];
-  const history = buildHistory(observer, losers, steadyMs, samples);
+  const history = buildHistory(observer, fencingCandidates, steadyMs, samples);
   let readError = '';
   const pollJudgement = async () => {
-    const sample = await readSample(observer, history, losers).catch((error: unknown) => {
+    const sample = await readSample(observer, history, fencingCandidates).catch((error: unknown) => {
       readError = (error as Error).message;
       throw error;
     });
@@ -37,7 +37,7 @@ export async function assertFenceOutcome(
     return judgement.verdict !== 'unknown' && judgement;
   };
   const watching = new AbortController();
-  if (losers.length > 0) recordDetectionTime(observer, losers, watching);
+  if (fencingCandidates.length > 0) recordDetectionTime(observer, fencingCandidates, watching);
   const judgement = await pollIgnoringFailures(
     pollJudgement,
     clusterReactionTimeoutMs + 60_000,
@@ -46,36 +46,44 @@ export async function assertFenceOutcome(
   if (watching.signal.reason instanceof InterruptedError) throw watching.signal.reason;
   if (judgement?.verdict !== 'passed')
     throw new AnomalyError('fencing', judgement?.message ?? `cannot determine the result: ${readError}`);
-  if (losers.length === 0) observer.recordMilestone('quietMs', 'all nodes are still online and no guest was restarted');
+  if (fencingCandidates.length === 0)
+    observer.recordMilestone('quietMs', 'all nodes are still online and no guest was restarted');
   observer.recordMilestone('quorateMs', `${observer.survivor.name} has quorum`);
   await assertSharedDiskWorks(observer);
 }
 
 function buildHistory(
   observer: FenceTestObserver,
-  losers: readonly Guest[],
+  fencingCandidates: readonly Guest[],
   steadyMs: number,
   samples: ClusterSample[],
 ) {
-  const longestMs = clusterReactionTimeoutMs;
+  const maxBusyMs = clusterReactionTimeoutMs;
   const limits: PeriodTimeouts = {
     steadyMs: 0,
-    patienceMs: longestMs,
-    longestMs,
-    silenceMs: 0,
+    reactionTimeoutMs: maxBusyMs,
+    maxBusyMs,
+    responseTimeoutMs: 0,
     startMs: 0,
     stepDownMs: 0,
   };
   const period = { message: '', at: Date.now(), failures: [] };
   // `FenceTestObserver.recordBaseline` has already confirmed that all nodes were online.
   const healthySample = buildSample(observer, [], undefined);
-  const names = losers.map(({ name }) => name);
+  const names = fencingCandidates.map(({ name }) => name);
   return {
     fences: true,
     expectations: [],
-    rule: { reaction: 'moves', victims: names, losers: names, hit: [], notices: 'at once', noticeMs: 0 },
+    rule: {
+      reaction: 'moves',
+      victims: names,
+      fencingCandidates: names,
+      affectedResources: [],
+      detectedBy: 'immediate',
+      detectionTimeoutMs: 0,
+    },
     periods: [
-      { ...period, after: 'nothing', limits, samples: [healthySample, healthySample] },
+      { ...period, after: 'setup', limits, samples: [healthySample, healthySample] },
       { ...period, after: 'fault', limits: { ...limits, steadyMs }, samples },
     ],
   } satisfies FaultHistory;
@@ -88,31 +96,31 @@ function buildHistory(
 async function readSample(
   observer: FenceTestObserver,
   history: FaultHistory,
-  losers: readonly Guest[],
+  fencingCandidates: readonly Guest[],
 ): Promise<ClusterSample> {
   const down = await observer.readRestartedGuests();
-  const [loser] = down;
-  if (loser && observer.measured.fenced === undefined) {
-    observer.recordMilestone('domainGoneMs', `guest ${loser.name} was restarted or powered off`);
-    observer.measured.fenced = loser.name;
-    if (losers.includes(loser)) observer.losers = [loser.name];
-    observer.survivor = observer.lab.guests.find((guest) => guest !== loser) ?? observer.survivor;
+  const [fenced] = down;
+  if (fenced && observer.measured.fenced === undefined) {
+    observer.recordMilestone('domainGoneMs', `guest ${fenced.name} was restarted or powered off`);
+    observer.measured.fenced = fenced.name;
+    if (fencingCandidates.includes(fenced)) observer.fencedGuests = [fenced.name];
+    observer.survivor = observer.lab.guests.find((guest) => guest !== fenced) ?? observer.survivor;
   }
-  if (losers.length > 0)
+  if (fencingCandidates.length > 0)
     observer.onProgress(
-      loser ? `waiting for the cluster to confirm that ${loser.name} was fenced` : 'waiting for a guest to be fenced',
+      fenced ? `waiting for the cluster to confirm that ${fenced.name} was fenced` : 'waiting for a guest to be fenced',
     );
   // The survivor is unknown until a guest has been fenced, and a read hangs if its guest loses power.
-  if (down.length !== Math.min(losers.length, 1)) return buildSample(observer, down, undefined);
+  if (down.length !== Math.min(fencingCandidates.length, 1)) return buildSample(observer, down, undefined);
   const view = await observer.readClusterView(observer.survivor);
   if (!view) throw new LabError(`the cluster stack is not responding on ${observer.survivor.name}`);
   const sample = buildSample(observer, down, view);
-  if (loser && isReportedAsFenced(history, sample, loser.name) && !('fencedMs' in observer.measured)) {
+  if (fenced && isReportedAsFenced(history, sample, fenced.name) && !('fencedMs' in observer.measured)) {
     if (!('detectedMs' in observer.measured)) observer.measured.detectedMs = observer.elapsedMs;
-    const domain = (await observer.readDomainId(loser)) || 'off';
+    const domain = (await observer.readDomainId(fenced)) || 'off';
     observer.recordMilestone(
       'fencedMs',
-      `${observer.survivor.name} confirmed that ${loser.name} was fenced (domain: ${domain})`,
+      `${observer.survivor.name} confirmed that ${fenced.name} was fenced (domain: ${domain})`,
     );
   }
   return sample;
@@ -147,7 +155,11 @@ function buildSample(
  * Records when a potential survivor first detects the loss of a peer. This does not affect the verdict.
  * @param watching - ends the recording. It is aborted from here if one of the reads receives the user's interruption
  */
-function recordDetectionTime(observer: FenceTestObserver, losers: readonly Guest[], watching: AbortController): void {
+function recordDetectionTime(
+  observer: FenceTestObserver,
+  fencingCandidates: readonly Guest[],
+  watching: AbortController,
+): void {
   const { guests } = observer.lab;
   const { signal } = watching;
   const watch = async (guest: Guest) => {
@@ -161,5 +173,6 @@ function recordDetectionTime(observer: FenceTestObserver, losers: readonly Guest
   };
   // These reads may hang, so they are not awaited. Any other error only means that the report omits the detection time.
   const passOnInterruption = (error: unknown) => error instanceof InterruptedError && watching.abort(error);
-  for (const guest of guests) if (losers.some((loser) => loser !== guest)) watch(guest).catch(passOnInterruption);
+  for (const guest of guests)
+    if (fencingCandidates.some((candidate) => candidate !== guest)) watch(guest).catch(passOnInterruption);
 }

@@ -24,7 +24,7 @@ export class FenceTestObserver implements FenceTestBootIds {
   host: (name: HostName) => Host;
   /** The guest from which the cluster is observed. It must stay up. */
   survivor: Guest;
-  losers: readonly string[] = [];
+  fencedGuests: readonly string[] = [];
   /** Empty until the fault is about to be injected. */
   bootsBefore: ReadonlyMap<string, string> = new Map();
   bootsAfter: ReadonlyMap<string, string> | undefined;

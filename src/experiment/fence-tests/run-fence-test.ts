@@ -308,10 +308,10 @@ function describeSurvival({ measured: { fenced }, survivor, lab }: FenceTestObse
     : `${fenced} was fenced; ${survivor.name} ${outcome}`;
 }
 
-function describeRecovery({ losers, measured }: FenceTestObserver): string {
-  if (losers.length === 0) return 'no guest rebooted';
+function describeRecovery({ fencedGuests, measured }: FenceTestObserver): string {
+  if (fencedGuests.length === 0) return 'no guest rebooted';
   const seconds = Math.round(Number(measured.rejoinedMs) / 1000);
-  return `${losers.join(' and ')} rebooted and rejoined the cluster ${seconds} s after the test started`;
+  return `${fencedGuests.join(' and ')} rebooted and rejoined the cluster ${seconds} s after the test started`;
 }
 
 /**

@@ -48,7 +48,7 @@ export function assessPeriod(history: FaultHistory, period: ObservationPeriod): 
   const violations = findViolations(last);
   // A blocked recovery ends the history, so this is the last chance to check the services.
   const remaining = recoveryAction ? findAvailabilityViolations(history, last) : violations;
-  if (last.at - period.at > limits.longestMs)
+  if (last.at - period.at > limits.maxBusyMs)
     return { state: 'stuck', violations: remaining.length > 0 ? remaining : [{ type: 'unstable' }] };
   const isStuck =
     violations.length > 0 && getIdleMs(history, period, last) > getIdleTimeoutMs(history, period, last, violations);
@@ -106,7 +106,7 @@ function getRecoveryAction(
   sample: ClusterSample,
 ): RecoveryAction | undefined {
   const { fences, canRejoin, periods } = history;
-  if (period.after === 'nothing' || period.after === 'fault') return undefined;
+  if (period.after === 'setup' || period.after === 'fault') return undefined;
   if (period.error !== undefined || periods.indexOf(period) + 1 >= maxPeriods) return undefined;
   if (listGuestsByPowerState(sample, 'off').length > 0) return 'boot';
   const hasRejoined = periods.slice(0, periods.indexOf(period) + 1).some(({ after }) => after === 'rejoin');
@@ -137,20 +137,21 @@ function getIdleTimeoutMs(
   last: ClusterSample,
   violations: readonly Violation[],
 ): number {
-  const { patienceMs, silenceMs, startMs } = period.limits;
+  const { reactionTimeoutMs, responseTimeoutMs, startMs } = period.limits;
   const rule = getActiveRule(history, period);
-  let reactionMs = patienceMs;
-  if (rule && !hasDetectedFault(history, rule, period, last)) reactionMs += rule.noticeMs;
+  let reactionMs = reactionTimeoutMs;
+  if (rule && !hasDetectedFault(history, rule, period, last)) reactionMs += rule.detectionTimeoutMs;
   if (!rule && Object.keys(last.reported.out).length > 0) reactionMs = startMs;
   // The health check may be waiting for a resync.
   if (last.failedHealthChecks?.length && last.reported.troubles.length === 0)
-    return Math.max(reactionMs, 3 * silenceMs);
+    return Math.max(reactionMs, 3 * responseTimeoutMs);
   // An agent may need one monitor to notice a replica, and another to see that it has caught up.
-  if (violations.every(({ type }) => type === 'no-promotable-replica')) return Math.max(2 * patienceMs, silenceMs);
+  if (violations.every(({ type }) => type === 'no-promotable-replica'))
+    return Math.max(2 * reactionTimeoutMs, responseTimeoutMs);
   // Slow guests, servers and replicas make progress that the cluster does not show.
   const mayBeSlow =
     listGuestsByPowerState(last, 'unknown').length > 0 ||
     last.refusals.length > 0 ||
     Boolean(last.disconnectedReplicas?.length);
-  return mayBeSlow ? Math.max(reactionMs, silenceMs) : reactionMs;
+  return mayBeSlow ? Math.max(reactionMs, responseTimeoutMs) : reactionMs;
 }

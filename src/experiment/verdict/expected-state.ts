@@ -89,17 +89,22 @@ function findMissingInstances(
 /** Returns the reasons why the affected services have not yet survived the fault. */
 export function findFailoverViolations(
   history: FaultHistory,
-  { reaction, victims, hit }: FailoverRule,
+  { reaction, victims, affectedResources }: FailoverRule,
   sample: ClusterSample,
 ): readonly Violation[] {
   const { expectations, fences } = history;
   const lostPower = listGuestsThatLostPower(history, sample);
   const hasWon = Object.keys(sample.guests).every((guest) => victims.includes(guest) || lostPower.includes(guest));
   const mayStay = reaction === 'restarts' || (reaction === 'one-side-wins' && fences && hasWon);
-  const serviceIds = hit.flatMap((id) => listServiceResourceIds(id, expectations));
+  const serviceIds = affectedResources.flatMap((id) => listServiceResourceIds(id, expectations));
   const affected = expectations.filter(({ id }) => serviceIds.includes(id));
   const misplaced = affected.flatMap((expectation) =>
-    findPlacementViolations(history, sample, expectation, mayStay || !hit.includes(expectation.id) ? [] : victims),
+    findPlacementViolations(
+      history,
+      sample,
+      expectation,
+      mayStay || !affectedResources.includes(expectation.id) ? [] : victims,
+    ),
   );
   // Obstacles such as lost quorum explain why nothing is happening. The victim is expected to be unhealthy.
   const obstacles = sample.reported.obstacles
@@ -111,7 +116,7 @@ export function findFailoverViolations(
     ...(misplaced.some(isPlacementViolation) ? obstacles : []),
     ...findPendingWork(sample),
     ...findUnreachableServers(history, sample, serviceIds),
-    ...findReadFailures(sample, hit),
+    ...findReadFailures(sample, affectedResources),
   ];
 }
 

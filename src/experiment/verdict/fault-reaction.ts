@@ -15,14 +15,14 @@ import type { Violation } from './violation.ts';
 /** Checks whether the cluster had detected the fault by the time of a sample. */
 export function hasDetectedFault(
   history: FaultHistory,
-  { notices }: FailoverRule,
+  { detectedBy }: FailoverRule,
   period: ObservationPeriod,
   sample: ClusterSample,
 ): boolean {
-  if (notices === 'at once') return true;
+  if (detectedBy === 'immediate') return true;
   const reports = period.samples.filter(({ at }) => at <= sample.at).map(({ reported }) => reported);
   const wasFenced = (guest: string) => isInFenceHistory(history, sample, guest);
-  if (notices === 'by a lost node')
+  if (detectedBy === 'node-loss')
     return reports.some(({ lost }) => lost.length > 0) || Object.keys(sample.guests).some(wasFenced);
   const isNew = (failure: string) => !getSampleBeforeFault(history)?.reported.failed.includes(failure);
   return period.failures.length > 0 || reports.some(({ failed }) => failed.some(isNew));
@@ -31,13 +31,13 @@ export function hasDetectedFault(
 /** The cluster must register the fencing and carry on with all other nodes. The fenced node may already be back. */
 function findFencingViolations(
   history: FaultHistory,
-  { losers }: FailoverRule,
+  { fencingCandidates }: FailoverRule,
   { samples }: ObservationPeriod,
   sample: ClusterSample,
 ): readonly Violation[] {
-  if (!losers) return [];
+  if (!fencingCandidates) return [];
   const [node] = listGuestsThatLostPower(history, sample);
-  if (node === undefined && losers.length > 0) return [{ type: 'fencing', detail: 'no node was fenced' }];
+  if (node === undefined && fencingCandidates.length > 0) return [{ type: 'fencing', detail: 'no node was fenced' }];
   if (node !== undefined && !samples.some((other) => other.at <= sample.at && isReportedAsFenced(history, other, node)))
     return [{ type: 'fencing', node, detail: `the cluster does not know that ${node} was fenced` }];
   const { lost, obstacles } = sample.reported;
@@ -76,7 +76,8 @@ export function computeFailoverMs(history: FaultHistory): number | undefined {
     !sample.refusals.some(({ resources }) => resources.includes(id));
   const [first] = takeTrailingSamples(
     period.samples,
-    (sample) => hasDetectedFault(history, rule, period, sample) && rule.hit.every((id) => isBack(sample, id)),
+    (sample) =>
+      hasDetectedFault(history, rule, period, sample) && rule.affectedResources.every((id) => isBack(sample, id)),
   );
   return first && first.at - period.at;
 }

@@ -67,7 +67,7 @@ function findExemption(exemptions: readonly Exemption[], scenario: string, viola
 /** A scenario that injects a fault must be recorded through to the recovery. */
 function checkCompleteness({ histories, subject }: ScenarioRecord): readonly Violation[] {
   const lastAction = histories?.at(-1)?.periods.at(-1)?.after;
-  const isIncomplete = lastAction === 'fault' || (lastAction === 'nothing' && subject !== undefined);
+  const isIncomplete = lastAction === 'fault' || (lastAction === 'setup' && subject !== undefined);
   return isIncomplete ? [{ type: 'inconclusive', detail: 'the recording ended before the fault was cleared' }] : [];
 }
 

@@ -16,11 +16,11 @@ export function findFailedFormerPrimaries(
   packagedAgentIds: readonly string[],
 ): readonly { readonly violation: Violation; readonly symptoms: readonly Violation[] }[] {
   const { rule, expectations, periods } = history;
-  if (!rule || (rule.isGentle && !rule.breaksResource)) return [];
+  if (!rule || (rule.recoversWithoutFencing && !rule.breaksResource)) return [];
   // The user's own recovery procedure must work.
   if (findRejoinPeriod(history)) return [];
   const primaries = expectations
-    .filter(({ id, state }) => state === 'is promoted' && rule.hit.includes(id))
+    .filter(({ id, state }) => state === 'is promoted' && rule.affectedResources.includes(id))
     .flatMap(({ id }) => listFormerHolders(history, id).map((node) => ({ resource: id, node })));
 
   return primaries.flatMap(({ resource, node }) => {

@@ -13,8 +13,8 @@ export interface OutagePhases {
 }
 
 /** Returns the events at which the cluster detected a fault and confirmed the fencing, if it did. */
-export function findPhaseBoundaries({ notices }: FailoverRule, events: readonly LoggedClusterEvent[]) {
-  const detectedAs = { 'at once': undefined, 'by a monitor': 'failed', 'by a lost node': 'lost' }[notices];
+export function findPhaseBoundaries({ detectedBy }: FailoverRule, events: readonly LoggedClusterEvent[]) {
+  const detectedAs = { immediate: undefined, monitor: 'failed', 'node-loss': 'lost' }[detectedBy];
   return {
     detection: events.find(({ state }) => state === detectedAs),
     fencing: events.find(({ state }) => state === 'fenced'),
@@ -33,7 +33,7 @@ export function splitOutage(
   events: readonly LoggedClusterEvent[],
 ): OutagePhases | undefined {
   const { detection, fencing } = findPhaseBoundaries(rule, events);
-  const isExplained = rule.notices === 'at once' ? rule.isGentle : detection !== undefined;
+  const isExplained = rule.detectedBy === 'immediate' ? rule.recoversWithoutFencing : detection !== undefined;
   if (!isExplained) return undefined;
   const detectedAt = Math.max(from, detection?.at ?? from);
   const fencedAt = Math.max(detectedAt, fencing?.at ?? from);

@@ -43,9 +43,9 @@ export async function runSandboxPreflight(
       ? inNewCgroupArgv(
           directory,
           `${paths.unit}-trial`,
-          bootSandboxArgv(directory, 'trial', [], inUserNamespaceArgv, machine.isRoot),
+          bootSandboxArgv(directory, 'preflight', [], inUserNamespaceArgv, machine.isRoot),
         )
-      : bootSandboxArgv(directory, 'trial', [], inSingleIdNamespace);
+      : bootSandboxArgv(directory, 'preflight', [], inSingleIdNamespace);
   const outcome = await host.run(sh(probeSandboxScript, directory, ...start), { timeoutMs });
   // An empty sandbox host prints `ready` before exiting (boot.pl).
   if (/^ready$/m.test(outcome.stdout)) return undefined;

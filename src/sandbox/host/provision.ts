@@ -138,7 +138,7 @@ export function ensureSandboxNetwork(sandboxHost: SandboxHost, lab: Lab): Task {
     const routeChanges = planRouteChanges(ip, found.blocked, desired, why);
     if (exists) return found.hasDefault ? routeChanges : [...routeChanges, wait('the sandbox has no default route')];
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
-    const unit = [`${sandboxHost.unit}-network`, `The network of the box of lab in ${sandboxHost.state}`];
+    const unit = [`${sandboxHost.unit}-network`, `lab sandbox network in ${sandboxHost.state}`];
     const inUnit = sh(
       runDetachedScript,
       sandboxHost.networkLog,

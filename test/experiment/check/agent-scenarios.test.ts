@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentUnderTest } from '../../../src/experiment/check/agent-under-test.ts';
 import type { AgentScenario } from '../../../src/experiment/check/scenario.ts';
-import { missingFilesScenario } from '../../../src/experiment/check/scenarios/agent/files-gone.ts';
-import { inactiveResourceScenario } from '../../../src/experiment/check/scenarios/agent/never-ran.ts';
+import { missingFilesScenario } from '../../../src/experiment/check/scenarios/agent/missing-files.ts';
+import { inactiveResourceScenario } from '../../../src/experiment/check/scenarios/agent/inactive-resource.ts';
 import { promoteDemoteScenario } from '../../../src/experiment/check/scenarios/agent/promote-demote.ts';
 import { startTwiceScenario } from '../../../src/experiment/check/scenarios/agent/start-twice.ts';
 

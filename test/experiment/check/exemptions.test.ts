@@ -18,6 +18,8 @@ describe('cluster.accept', () => {
     ['lost-writes', { type: 'lost-writes' }],
     ['partition/lost-writes', { type: 'lost-writes', scenario: 'partition' }],
     ['partition', { type: 'split-brain', scenario: 'partition' }],
+    ['files-gone', { type: 'agent-bug', scenario: 'missing-files' }],
+    ['keeps-crashing/downtime', { type: 'downtime', scenario: 'repeated-crash' }],
     ['stop-twice', { type: 'agent-bug', scenario: 'stop-twice' }],
   ])('%s exempts %j', ([key, exemption]) => {
     expect(parseKey(key)).toEqual([{ ...exemption, reason: expect.stringContaining('only a cache') as string }]);

@@ -106,14 +106,20 @@ export interface ScriptedPeriod extends Partial<Omit<ObservationPeriod, 'limits'
 
 const defaultLimits = {
   steadyMs: 0,
-  patienceMs: 10_000,
-  silenceMs: 30_000,
+  reactionTimeoutMs: 10_000,
+  responseTimeoutMs: 30_000,
   startMs: 5000,
   stepDownMs: 0,
-  longestMs: 40_000,
+  maxBusyMs: 40_000,
 };
 
-const defaultRule: FailoverRule = { reaction: 'moves', victims: ['a'], hit: ['web'], notices: 'at once', noticeMs: 0 };
+const defaultRule: FailoverRule = {
+  reaction: 'moves',
+  victims: ['a'],
+  affectedResources: ['web'],
+  detectedBy: 'immediate',
+  detectionTimeoutMs: 0,
+};
 
 export interface HistoryOverrides extends Partial<Omit<FaultHistory, 'rule'>> {
   readonly rule?: Partial<FailoverRule>;
@@ -137,7 +143,7 @@ export function simulatePeriods(scripted: readonly ScriptedPeriod[], { rule, ...
       const [, state = ''] = Object.entries(story).findLast(([from]) => Number(from) <= second) ?? [];
       samples.push(buildClusterSample(state, at + 1000 * second));
       const period: ObservationPeriod = {
-        after: 'nothing',
+        after: 'setup',
         message: 'lab helped',
         at,
         limits: allLimits,

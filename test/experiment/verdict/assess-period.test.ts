@@ -67,10 +67,10 @@ describe('before any fault', () => {
     ['as long as a slow server', 'As', 10_000, isStuck(31, 'no-promotable-replica')],
     ['two monitor intervals', 'As', 18_000, isStuck(37, 'no-promotable-replica')],
     ['no extra time if there is no primary', 'ss', 10_000, isStuck(11, 'not-running', 'no-promotable-replica')],
-  ])('a promotion score may take %s', ([, state, patienceMs, expected]) => {
+  ])('a promotion score may take %s', ([, state, reactionTimeoutMs, expected]) => {
     const expectations = [{ ...promotableWeb, needsSuccessor: true }];
 
-    expect(simulatePeriods([{ story: { 0: state }, limits: { patienceMs } }], { expectations })).toMatchObject(
+    expect(simulatePeriods([{ story: { 0: state }, limits: { reactionTimeoutMs } }], { expectations })).toMatchObject(
       expected,
     );
   });
@@ -105,7 +105,7 @@ describe('during a fault', () => {
     ['allows any move', { 0: 'A-', 3: '--', 9: '-A' }, settles(15)],
     ['allows no second instance', { 0: 'A-', 9: 'AA' }, settles(15, 'split-brain')],
   ])('one that requires no reaction runs its full duration and %s', ([, story, expected]) => {
-    const rule = { reaction: 'may-move', notices: 'by a lost node' } as const;
+    const rule = { reaction: 'may-move', detectedBy: 'node-loss' } as const;
 
     expect(simulateFault({ story, limits: { steadyMs: 15_000 } }, { rule })).toMatchObject(expected);
   });

@@ -95,10 +95,10 @@ describe('failed actions', () => {
   });
 
   test.for<[Partial<FailoverRule>, string, string, boolean]>([
-    [{ isGentle: true }, 'a', 'stop error', true],
-    [{ isGentle: true }, 'b', 'monitor error', true],
-    [{ isGentle: true }, 'b', 'probe not installed', false],
-    [{ isGentle: true }, 'b', 'start probe not installed', true],
+    [{ recoversWithoutFencing: true }, 'a', 'stop error', true],
+    [{ recoversWithoutFencing: true }, 'b', 'monitor error', true],
+    [{ recoversWithoutFencing: true }, 'b', 'probe not installed', false],
+    [{ recoversWithoutFencing: true }, 'b', 'start probe not installed', true],
     [{ breaksResource: true }, 'a', 'monitor not running', false],
     [{ breaksResource: true }, 'a', 'demote not running', false],
     [{ breaksResource: true }, 'a', 'stop the monitor hangs', true],
@@ -126,17 +126,17 @@ describe('failed actions', () => {
 describe('fencing', () => {
   test.for<[string, Partial<FailoverRule>, StateTimeline, string[]]>([
     ['may follow a hard fault', {}, { 0: 'rA' }, []],
-    ['need not follow a graceful fault', { isGentle: true }, { 0: '-A' }, []],
-    ['must not follow a graceful fault', { isGentle: true }, { 0: 'A-', 2: 'BA' }, ['a']],
-    ['may follow a graceful fault if so configured', { isGentle: true, mayFence: true }, { 0: 'rA' }, []],
-    ['may hit either side of a partition', { losers: ['a', 'b'] }, { 0: 'AO' }, []],
-    ['must not hit both sides', { losers: ['a', 'b'] }, { 0: 'AO', 1: 'OO' }, ['a']],
-    ['must not hit the survivor', { losers: ['a'] }, { 0: 'AO' }, ['b']],
+    ['need not follow a graceful fault', { recoversWithoutFencing: true }, { 0: '-A' }, []],
+    ['must not follow a graceful fault', { recoversWithoutFencing: true }, { 0: 'A-', 2: 'BA' }, ['a']],
+    ['may follow a graceful fault if so configured', { recoversWithoutFencing: true, mayFence: true }, { 0: 'rA' }, []],
+    ['may hit either side of a partition', { fencingCandidates: ['a', 'b'] }, { 0: 'AO' }, []],
+    ['must not hit both sides', { fencingCandidates: ['a', 'b'] }, { 0: 'AO', 1: 'OO' }, ['a']],
+    ['must not hit the survivor', { fencingCandidates: ['a'] }, { 0: 'AO' }, ['b']],
   ])('%s', ([, rule, story, nodes]) => {
     const { history } = simulateFault({ story }, { rule });
 
     expect(checkUnexpectedFencing(history, getLastPeriod(history))).toEqual(
-      nodes.map((node) => ({ type: 'unexpected-fencing', node, expected: rule.losers ?? [] })),
+      nodes.map((node) => ({ type: 'unexpected-fencing', node, expected: rule.fencingCandidates ?? [] })),
     );
   });
 });

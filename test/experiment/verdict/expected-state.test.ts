@@ -168,10 +168,10 @@ describe('during a fault on a', () => {
     ['the victim cannot win without a partition', 'AO', ['not-moved']],
     ['the victim cannot win without fencing', 'AO', ['not-moved'], { ...partition, fences: false }],
     ['a restart may be on the same node', 'A-', [], { rule: { reaction: 'restarts' } }],
-    ['an unaffected resource need not react', 'O-', [], { rule: { hit: [] } }],
+    ['an unaffected resource need not react', 'O-', [], { rule: { affectedResources: [] } }],
     ['the virtual IP follows its server', '-A/-A', [], service],
     ['the virtual IP stays behind', '-A/A-', [{ type: 'not-colocated', resource: 'ip' }], service],
-    ['the server stays behind', 'A-/-A', ['not-colocated'], { ...service, rule: { hit: ['ip'] } }],
+    ['the server stays behind', 'A-/-A', ['not-colocated'], { ...service, rule: { affectedResources: ['ip'] } }],
   ])('%s', ([, state, violations, cluster]) => {
     expect(simulateFault({ story: { 0: state } }, cluster).violations).toMatchObject(toPatterns(violations));
   });

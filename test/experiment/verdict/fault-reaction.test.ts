@@ -13,9 +13,9 @@ import {
 } from '../failover/scripted-history.ts';
 import { isStuck, settles } from './period-endings.ts';
 
-const byNodeLoss = { rule: { notices: 'by a lost node', noticeMs: 20_000 } } as const;
+const byNodeLoss = { rule: { detectedBy: 'node-loss', detectionTimeoutMs: 20_000 } } as const;
 const byMonitor = {
-  rule: { reaction: 'restarts', notices: 'by a monitor', noticeMs: 20_000, breaksResource: true },
+  rule: { reaction: 'restarts', detectedBy: 'monitor', detectionTimeoutMs: 20_000, breaksResource: true },
 } as const;
 const failed = { failed: ['monitor: not running'] };
 const lostA = { lost: ['a'] };
@@ -65,8 +65,8 @@ describe('a fence test', () => {
     ['fails without quorum', ['a'], { 0: ['O-', { ...lostA, obstacles: ['no quorum'] }] }, isStuck(11, 'unhealthy')],
     ['of a redundant link passes if nothing happens', [], { 0: '--' }, settles(1)],
     ['of a redundant link fails if a node is lost', [], { 0: ['--', lostA] }, isStuck(11, 'unhealthy')],
-  ])('%s', ([, losers, story, expected]) => {
-    expect(simulateFault({ story }, { rule: { losers, hit: [] } })).toMatchObject(expected);
+  ])('%s', ([, fencingCandidates, story, expected]) => {
+    expect(simulateFault({ story }, { rule: { fencingCandidates, affectedResources: [] } })).toMatchObject(expected);
   });
 });
 
@@ -82,7 +82,7 @@ describe('the failover time', () => {
     [
       'includes the slowest resource',
       { 0: 'OA/O-', 5: 'OA/OA' },
-      { expectations: [web, ip], rule: { hit: ['web', 'ip'] } },
+      { expectations: [web, ip], rule: { affectedResources: ['web', 'ip'] } },
       5000,
     ],
     ['includes the detection', { 0: 'A-', 7: ['A-', failed] }, byMonitor, 7000],
@@ -109,7 +109,7 @@ test.for([
       { story: { 0: ['A-', { fencedAt: { a: '09:00' } }] } },
       { after: 'fault', story: { 0: ['rA', { fencedAt: { a: fencedAt } }] } },
     ],
-    { rule: { losers: ['a'], notices: 'by a lost node' } },
+    { rule: { fencingCandidates: ['a'], detectedBy: 'node-loss' } },
   );
 
   expect(progress.state).toBe(state);

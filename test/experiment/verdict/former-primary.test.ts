@@ -50,7 +50,7 @@ describe('a crashed primary that does not rejoin', () => {
     [
       'a failed action after a process crash',
       buildViolation('action-failed'),
-      { rule: { isGentle: true, breaksResource: true } },
+      { rule: { recoversWithoutFencing: true, breaksResource: true } },
     ],
   ])('accounts for %s', ([, violation, overrides]) => {
     expect(findAfterCrash(violation, overrides)).toEqual([
@@ -72,8 +72,8 @@ describe('a crashed primary that does not rejoin', () => {
     ['the agent fails on another node', { failures: [{ ...failedStart, guest: 'b' }] }],
     ['another resource fails', { failures: [{ ...failedStart, resource: 'ip' }] }],
     ['only the monitor fails', { failures: [buildFailedAction('a', 'monitor not running')] }],
-    ['the fault was graceful', { rule: { isGentle: true } }],
-    ['the fault did not affect it', { rule: { hit: [] } }],
+    ['the fault was graceful', { rule: { recoversWithoutFencing: true } }],
+    ['the fault did not affect it', { rule: { affectedResources: [] } }],
     ['the resource is not promotable', { expectation: web }],
   ])('is not assumed if %s', ([, overrides]) => {
     expect(findAfterCrash(buildViolation('unhealthy'), overrides)).toEqual([]);
@@ -86,7 +86,7 @@ describe('if the demote of a crashed primary fails', () => {
   const simulateCrash = (during: string, after: string) =>
     simulateFault(
       { story: { 0: during }, failures: [buildFailedAction('a', 'demote error')] },
-      { expectations: [promotableWeb], rule: { isGentle: true, breaksResource: true } },
+      { expectations: [promotableWeb], rule: { recoversWithoutFencing: true, breaksResource: true } },
       { after: 'end', story: { 0: after } },
     ).history;
 

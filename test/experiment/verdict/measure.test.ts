@@ -80,7 +80,7 @@ function buildOutage(rule: Partial<FailoverRule>, events: readonly Event[]): Sce
 test.for<[string, Partial<FailoverRule>, Event[], string | undefined]>([
   [
     'a crash',
-    { notices: 'by a monitor' },
+    { detectedBy: 'monitor' },
     [[9000, 'failed', 'web']],
     'detection 9.0 s (web is monitored every 10.0 s), start 2.8 s',
   ],
@@ -95,7 +95,7 @@ test.for<[string, Partial<FailoverRule>, Event[], string | undefined]>([
   ],
   [
     'a planned move',
-    { notices: 'at once', isGentle: true },
+    { detectedBy: 'immediate', recoversWithoutFencing: true },
     [
       [0, 'stopping', 'web'],
       [8000, 'stopped', 'web'],
@@ -112,7 +112,7 @@ test.for<[string, Partial<FailoverRule>, Event[], string | undefined]>([
     ],
     undefined,
   ],
-  ['a fault whose detection is not logged', { notices: 'at once' }, [[9000, 'starting', 'web']], undefined],
+  ['a fault whose detection is not logged', { detectedBy: 'immediate' }, [[9000, 'starting', 'web']], undefined],
 ])('the breakdown of %s', ([, rule, events, breakdown]) => {
   expect(describeOutage(buildOutage(rule, events)).breakdown).toBe(breakdown);
 });

@@ -36,7 +36,7 @@ export function buildClientRun(writes: readonly ClientOperation[], began: number
 export const buildPowerLoss = (overrides: HistoryOverrides = {}): FaultHistory =>
   simulateFault(
     { story: { 0: 'O-', 4: ['OA', { lost: ['a'] }] }, hasReadFailed: false },
-    { ...overrides, rule: { notices: 'by a lost node', ...overrides.rule } },
+    { ...overrides, rule: { detectedBy: 'node-loss', ...overrides.rule } },
     { after: 'end', story: { 0: 'rA' } },
   ).history;
 

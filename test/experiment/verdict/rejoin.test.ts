@@ -14,7 +14,11 @@ import {
 } from '../failover/scripted-history.ts';
 import { buildRecord, judgeHistory } from './records.ts';
 
-const cluster: HistoryOverrides = { canRejoin: true, expectations: [promotableWeb], rule: { isGentle: true } };
+const cluster: HistoryOverrides = {
+  canRejoin: true,
+  expectations: [promotableWeb],
+  rule: { recoversWithoutFencing: true },
+};
 const failover = { story: { 0: '-A' } };
 const isOut = { out: { a: 'Pacemaker is not running on a' } };
 
@@ -107,7 +111,7 @@ describe('with cluster.health and Pacemaker', () => {
     'As',
     { failedHealthChecks: [{ guest: 'b', is, message: 'b is catching up' }] },
   ];
-  const limits = { longestMs: 95_000 };
+  const limits = { maxBusyMs: 95_000 };
 
   test('a replica may take longer to catch up than an idle cluster is given', () => {
     const { violations, second } = simulatePeriods([{ story: { 0: failing('unhealthy'), 60: 'As' }, limits }]);

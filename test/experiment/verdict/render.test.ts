@@ -147,8 +147,8 @@ describe('a one-line summary', () => {
     [`${splitBrain}; a is frozen but has not been fenced`, 'ZA', {}],
     [`${splitBrain}; web became active on a at boot; the unit is enabled`, 'RA', {}],
     ['the fault did not halt a', '-A', { rule: { halts: true } }],
-    ['no node was fenced', '-A', { rule: { losers: ['a'] } }],
-    ['the cluster does not know that a was fenced', 'OA', { rule: { losers: ['a'] } }],
+    ['no node was fenced', '-A', { rule: { fencingCandidates: ['a'] } }],
+    ['the cluster does not know that a was fenced', 'OA', { rule: { fencingCandidates: ['a'] } }],
   ])('of a fault reads: %s', ([message, state, cluster]) => {
     expect(summarizeHistory(simulateFault({ story: { 0: state } }, cluster).history).message).toBe(message);
   });

@@ -109,7 +109,7 @@ test('a resource banned from the other guest fails, and lab verifies the fix on 
 
 test.for([
   [['nobody'], 'unknown resource "nobody"; available resources: web'],
-  [['--only', 'flood'], 'unknown scenario "flood"; available scenarios: describes-itself'],
+  [['--only', 'flood'], 'unknown scenario "flood"; available scenarios: meta-data'],
 ] as const)('lab check %j is rejected as invalid input', async ([args, message]) => {
   expect(await lab.run('check', ...args)).toMatchObject({
     exitCode: 2,

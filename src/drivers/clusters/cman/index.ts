@@ -14,7 +14,7 @@ export const cmanDriver: ClusterDriver = {
   rules: validateCmanConfig,
 
   packages: () => ['cman', 'rgmanager', 'gfs2-utils', 'lvm2-cluster'],
-  laterEdits: (lab) => [buildClusterConfEdit(lab), ...(lab.storage ? [buildFstabEdit(lab.storage)] : [])],
+  deferredEdits: (lab) => [buildClusterConfEdit(lab), ...(lab.storage ? [buildFstabEdit(lab.storage)] : [])],
 
   async readClusterName(host) {
     const text = decodeText(await host.readFile(cmanClusterConfPath));

@@ -47,7 +47,7 @@ export function createKvmDriver(tool: DomainOperations): HypervisorDriver {
       // the same value, because a host may gain or lose KVM later.
       token: 5000,
     }),
-    sandbox: 'box',
+    sandbox: 'host',
     ensureHostReady: requireSupportedHostCpu('lab up --host ssh://HOST --hypervisor container'),
     packages: (lab) => [
       'libvirt-daemon-system',

@@ -78,7 +78,7 @@ export const xenXlDriver: HypervisorDriver = {
     addressOnBridge: true,
     hasPrivateBridges: true,
   }),
-  sandbox: 'machine',
+  sandbox: 'vm',
   ensureHostReady: () => ensureDom0Ready(assertSupportedDom0),
   packages: (lab) => [
     ...listCommonHostPackages(lab),

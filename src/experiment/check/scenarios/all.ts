@@ -1,19 +1,19 @@
 import { getDrivers } from '../../../drivers/index.ts';
 import type { Lab } from '../../../config/lab.ts';
 import type { AgentScenario, ClusterScenario } from '../scenario.ts';
-import { metaDataScenario } from './agent/describes-itself.ts';
-import { missingFilesScenario } from './agent/files-gone.ts';
+import { metaDataScenario } from './agent/meta-data.ts';
+import { missingFilesScenario } from './agent/missing-files.ts';
 import { hungServerScenario } from './agent/hangs.ts';
-import { undetectedCrashScenario } from './agent/killed-unnoticed.ts';
+import { undetectedCrashScenario } from './agent/undetected-crash.ts';
 import { serverKilledScenario } from './agent/killed.ts';
 import { mainProcessDiesScenario } from './agent/main-process-dies.ts';
 import { mountBusyScenario } from './agent/mount-busy.ts';
-import { inactiveResourceScenario } from './agent/never-ran.ts';
+import { inactiveResourceScenario } from './agent/inactive-resource.ts';
 import { pidReusedScenario } from './agent/pid-reused.ts';
-import { portInUseScenario } from './agent/port-taken.ts';
+import { portInUseScenario } from './agent/port-in-use.ts';
 import { promoteDemoteScenario } from './agent/promote-demote.ts';
 import { promotedDiesScenario } from './agent/promoted-dies.ts';
-import { manualRemovalScenario } from './agent/removed-by-hand.ts';
+import { manualRemovalScenario } from './agent/manual-removal.ts';
 import { startStopScenario } from './agent/start-stop.ts';
 import { startTwiceScenario } from './agent/start-twice.ts';
 import { stopPromotedScenario } from './agent/stop-promoted.ts';
@@ -36,26 +36,26 @@ import { leaderPartitionScenario } from './service/partition.ts';
 import { stopServiceScenario } from './service/stop-cluster.ts';
 import { leaderFailbackScenario } from './service/failback.ts';
 import { resourceCrashScenario } from './cluster/crash.ts';
-import { repeatedCrashScenario } from './cluster/keeps-crashing.ts';
+import { repeatedCrashScenario } from './cluster/repeated-crash.ts';
 import { unplugCableScenario } from './cluster/unplug.ts';
 import { stopSingleUnitScenario } from './service/unit-stops.ts';
 
 /** The agent scenarios in run order, keyed by `--only` name. To add one, create its file and list it here. */
 export const agentScenarios: Readonly<Record<string, AgentScenario>> = {
-  'describes-itself': metaDataScenario,
-  'never-ran': inactiveResourceScenario,
+  'meta-data': metaDataScenario,
+  'inactive-resource': inactiveResourceScenario,
   'start-stop': startStopScenario,
   'stop-twice': stopTwiceScenario,
   'start-twice': startTwiceScenario,
   killed: serverKilledScenario,
-  'killed-unnoticed': undetectedCrashScenario,
+  'undetected-crash': undetectedCrashScenario,
   'main-process-dies': mainProcessDiesScenario,
   'worker-dies': workerDiesScenario,
-  'removed-by-hand': manualRemovalScenario,
+  'manual-removal': manualRemovalScenario,
   'mount-busy': mountBusyScenario,
-  'files-gone': missingFilesScenario,
+  'missing-files': missingFilesScenario,
   'pid-reused': pidReusedScenario,
-  'port-taken': portInUseScenario,
+  'port-in-use': portInUseScenario,
   hangs: hungServerScenario,
   'promote-demote': promoteDemoteScenario,
   'stop-promoted': stopPromotedScenario,
@@ -68,7 +68,7 @@ export const clusterScenarios: Readonly<Record<string, ClusterScenario>> = {
   move: manualMoveScenario,
   'each-guest': failoverToEachGuestScenario,
   crash: resourceCrashScenario,
-  'keeps-crashing': repeatedCrashScenario,
+  'repeated-crash': repeatedCrashScenario,
   unplug: unplugCableScenario,
   power: nodePowerLossScenario,
   failback: failbackScenario,
@@ -103,7 +103,7 @@ export const risksScenarioName = 'risks';
 export const agentScenarioGroupName = 'agents';
 
 /** The pseudo-scenario that reports a cluster as unhealthy before any fault. It is part of every run. */
-export const initialHealthScenarioName = 'at-first';
+export const initialHealthScenarioName = 'initial-health';
 
 /** Returns the valid `--only` values for a lab. */
 export const listScenarioNames = (lab: Lab): readonly string[] =>

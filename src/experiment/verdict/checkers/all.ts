@@ -23,7 +23,7 @@ const periodCheckers = [
 ];
 
 export function getScenarioPhase({ after }: ObservationPeriod): ScenarioPhase {
-  if (after === 'nothing') return 'setup';
+  if (after === 'setup') return 'setup';
   return after === 'fault' ? 'fault' : 'recovery';
 }
 

@@ -7,8 +7,8 @@ import type { Violation } from '../violation.ts';
  * logged, because a guest loses its last log lines when it is powered off.
  */
 export function checkUnexpectedFencing(history: FaultHistory, { samples }: ObservationPeriod): readonly Violation[] {
-  const { losers, isGentle, mayFence } = history.rule ?? {};
-  const expected = isGentle && !mayFence ? [] : losers;
+  const { fencingCandidates, recoversWithoutFencing, mayFence } = history.rule ?? {};
+  const expected = recoversWithoutFencing && !mayFence ? [] : fencingCandidates;
   if (!expected) return [];
   const fenced = new Set(samples.flatMap((sample) => listGuestsThatLostPower(history, sample)));
   return [...fenced]

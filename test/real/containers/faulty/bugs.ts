@@ -6,17 +6,17 @@ export const webBugs: readonly AgentBug[] = [
   // anything, f8ac38c45
   ['stop-does-not-wait', 'start-stop', 'failed', /stop returned 0, but 2 processes are still running \(faultyd\)/],
   // pgsql, a50c254e2
-  ['probe-needs-data', 'never-ran', 'failed', /probe returned 2 .*"the data is not mounted"/],
+  ['probe-needs-data', 'inactive-resource', 'failed', /probe returned 2 .*"the data is not mounted"/],
   // Route, 588ce0a32
-  ['probe-and-stop-need-device', 'never-ran', 'failed', /probe returned 1 .*"there is no such device"/],
+  ['probe-and-stop-need-device', 'inactive-resource', 'failed', /probe returned 1 .*"there is no such device"/],
   // mysql, f02c72748
-  ['stop-fails-if-dead', 'killed-unnoticed', 'failed', /stop returned 1 .*"cannot signal the server/],
+  ['stop-fails-if-dead', 'undetected-crash', 'failed', /stop returned 1 .*"cannot signal the server/],
   // mysql, ff9ea316c
   ['no-sigkill', 'hangs', 'warning', /stop timed out after 30.0 s, so the cluster would fence/],
   // mysql, 42a016eb5
   [
     'stop-needs-data',
-    'files-gone',
+    'missing-files',
     'failed',
     /with \/srv\/web \(parameter "data"\) missing, stop returned 0, but 2 processes/,
   ],
@@ -44,7 +44,7 @@ export const webBugs: readonly AgentBug[] = [
     'warning',
     /start action returned before the server was listening on port 7001/,
   ],
-  ['start-hides-failure', 'port-taken', 'warning', /start returned 0, although the server exited immediately/],
+  ['start-hides-failure', 'port-in-use', 'warning', /start returned 0, although the server exited immediately/],
   ['leaves-address', 'start-stop', 'failed', /did not clean up the following: address 192.168.77.100/],
   ['leaves-route', 'start-stop', 'failed', /did not clean up the following: route blackhole 198.51.100.0/],
   ['leaves-rule', 'start-stop', 'failed', /did not clean up the following: routing rule .*203.0.113.0/],
@@ -57,7 +57,7 @@ export const webBugs: readonly AgentBug[] = [
     'warning',
     /monitor reported the resource as running and stop killed an unrelated process/,
   ],
-  ['broken-meta-data', 'describes-itself', 'failed', /malformed XML/],
+  ['broken-meta-data', 'meta-data', 'failed', /malformed XML/],
 ];
 
 /** Bugs for the promotable `db` resource. */
