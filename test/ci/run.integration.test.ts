@@ -1,5 +1,5 @@
-import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { createTempDirectory } from '../cli/process.ts';
@@ -55,12 +55,42 @@ test.for([
 test.for([
   { arg: 'smok', message: 'unknown suite "smok"' },
   { arg: '--al', message: 'unknown option --al' },
+  { arg: '--changed', message: 'cannot be combined' },
   { arg: '--all', message: 'cannot be combined' },
 ])('a suite followed by $arg is a usage error, and runs nothing', async ({ arg, message }) => {
   const { run, readCalls } = startCi(['smoke', arg]);
 
   expect(await run).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(message) });
   expect(readCalls()).toBe('');
+});
+
+test('--changed sees the commits of a branch and its new files, but not later commits of its base', async () => {
+  const cwd = createTempDirectory();
+  for (const path of ['.ci', 'tools/ci', 'test/suites.json']) cpSync(path, join(cwd, path), { recursive: true });
+  const git = (...args: string[]) => execa('git', ['-c', 'user.name=a', '-c', 'user.email=a@b', ...args], { cwd });
+  const create = (path: string) => {
+    mkdirSync(dirname(join(cwd, path)), { recursive: true });
+    writeFileSync(join(cwd, path), '');
+  };
+  const commit = async (path: string) => {
+    create(path);
+    await git('add', '.');
+    await git('commit', '-m', path);
+  };
+  const list = (...args: string[]) => execa('.ci/run', ['--changed', ...args, '--list'], { cwd, reject: false });
+  await git('init', '--initial-branch=main');
+  await commit('LICENSE');
+  expect((await list()).stdout).toContain('nothing to run');
+
+  await git('branch', 'topic');
+  await commit('src/index.ts');
+  await git('checkout', 'topic');
+  await commit('docs/a.md');
+  create('test/real/containers/dns.test.ts');
+
+  expect((await list()).stdout.match(/(?<=^ {2})\S+/gm)).toEqual(['fast', 'lint', 'sandbox', 'guides']);
+  expect((await list('HEAD')).stdout.match(/(?<=^ {2})\S+/gm)).toEqual(['fast', 'lint', 'sandbox']);
+  expect(await list('typo')).toMatchObject({ exitCode: 2, stderr: expect.stringContaining('"typo"') as string });
 });
 
 test('Ctrl-C stops the running suite and starts no other', async () => {

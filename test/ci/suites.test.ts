@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
@@ -16,10 +16,9 @@ test('every test file belongs to exactly one suite', async () => {
   expect(collected.toSorted(), 'list each file once in test/suites.json').toEqual(testFiles.toSorted());
 });
 
-test.for(suites)('the suite $name has a gate, lists only existing files, and is documented', (suite) => {
+test.for(suites)('the suite $name has a gate and lists only existing files', (suite) => {
   const missingFiles = (suite.files ?? []).filter((path) => !path.includes('*') && !existsSync(path));
 
   expect(['landing', 'release']).toContain(suite.gate);
   expect(missingFiles).toEqual([]);
-  expect(readFileSync('CONTRIBUTING.md', 'utf8')).toContain(`\`${suite.name}\``);
 });

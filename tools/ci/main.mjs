@@ -3,14 +3,16 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { listChangedPaths, selectAffectedSuites } from './changed-suites.mjs';
 import { runStage } from './stage.mjs';
 import { summarize } from './summary.mjs';
 
 const usage = `Usage:
-  .ci/run            run the landing gate
-  .ci/run SUITE...   run the named suites, for example: .ci/run fencing vms
-  .ci/run --all      run every suite (the release gate)
-  .ci/run --list     list the suites
+  .ci/run                    run the landing gate
+  .ci/run SUITE...           run the named suites, for example: .ci/run fencing vms
+  .ci/run --changed [BASE]   run the suites that cover your changes since BASE (default: main)
+  .ci/run --all              run every suite (the release gate)
+  .ci/run --list             list the suites; with --changed, list only those that it would run
 
 Every suite except "fast" needs root on Debian 12, and installs system packages.
 Exits with 0 if everything passed, 1 on a failure, and 2 on a usage error.`;
@@ -23,9 +25,20 @@ function exitWithUsageError(message) {
   process.exit(2);
 }
 
+function selectChangedSuites([base = 'main', ...others]) {
+  if (others.length > 0 || base.startsWith('-')) exitWithUsageError('--changed takes at most one commit or branch');
+  try {
+    return selectAffectedSuites(suites, listChangedPaths(base));
+  } catch (error) {
+    return exitWithUsageError(`cannot compare with "${base}": ${error.stderr?.trim() || error.message}`);
+  }
+}
+
 /** Returns the suites that the arguments select, in the order of test/suites.json. */
 function selectSuites(args) {
   if (args.length === 0) return suites.filter(({ gate }) => gate === 'landing');
+  if (args[0] === '--changed') return selectChangedSuites(args.slice(1));
+  if (args.includes('--changed')) exitWithUsageError('--changed cannot be combined with suite names or --all');
   if (args.includes('--all')) {
     if (args.length > 1) exitWithUsageError('--all cannot be combined with other arguments');
     return suites;
@@ -36,11 +49,12 @@ function selectSuites(args) {
   return suites.filter(({ name }) => args.includes(name));
 }
 
-function listSuites() {
+function listSuites(selected) {
   for (const gate of ['landing', 'release']) {
+    const inGate = selected.filter((suite) => suite.gate === gate);
+    if (inGate.length === 0) continue;
     console.log(gate === 'landing' ? 'Landing gate (.ci/run):' : 'Release suites (added by .ci/run --all):');
-    for (const { name, description } of suites.filter((suite) => suite.gate === gate))
-      console.log(`  ${name.padEnd(15)}${description}`);
+    for (const { name, description } of inGate) console.log(`  ${name.padEnd(15)}${description}`);
   }
 }
 
@@ -85,7 +99,15 @@ async function runSuites(selected) {
   process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
 }
 
+async function main(args) {
+  const isListing = args.includes('--list');
+  const selection = args.filter((arg) => arg !== '--list');
+  const selected = isListing && selection.length === 0 ? suites : selectSuites(selection);
+  if (selected.length === 0) console.log('No files have changed, so there is nothing to run.\n0 passed, 0 failed');
+  else if (isListing) listSuites(selected);
+  else await runSuites(selected);
+}
+
 const args = process.argv.slice(2);
 if (args.includes('--help') || args.includes('-h')) console.log(usage);
-else if (args.includes('--list')) listSuites();
-else await runSuites(selectSuites(args));
+else await main(args);
