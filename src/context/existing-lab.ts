@@ -10,6 +10,7 @@ import { invalidInput, InvalidInputError } from '../model/errors.ts';
 import { indentLines } from '../util/text.ts';
 import { type LabContext, type OpenContextOptions, withLabContext } from './context.ts';
 import { listLocalPaths } from './outside-files.ts';
+import { isExistingSimulatedHost } from './places/simulated.ts';
 import { emitNotice, type Session } from './session.ts';
 import { loadLabFromHost } from './stored-lab.ts';
 
@@ -33,7 +34,7 @@ async function findAppliedLabFile(session: Session): Promise<SelectedLab | undef
     .filter(({ directory }) => !config || config.directory === directory);
   if (matching[0]) return matching.length === 1 ? getStoredLabConfig(matching[0]) : undefined;
   // Simulated labs are not registered.
-  if (file === undefined || !session.host?.startsWith('simulated:')) return undefined;
+  if (file === undefined || !(await isExistingSimulatedHost(session.host))) return undefined;
   const copy = await loadLabFromHost(session.name ?? writtenName ?? DEFAULT_LAB_NAME, session);
   return copy && { ...copy, file };
 }

@@ -1,4 +1,4 @@
-import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
@@ -57,7 +57,7 @@ describe.each([
   });
 });
 
-test('an invalid lab.yaml is still an error if no lab was created from it', async () => {
+test('an invalid lab.yaml is still an error if no lab was created from it, and no simulated host is created', async () => {
   const cwd = createProject();
   append('pakages: []')(cwd);
 
@@ -65,6 +65,7 @@ test('an invalid lab.yaml is still an error if no lab was created from it', asyn
 
   expect(stderr).toMatch(/^lab: lab\.yaml:6:1: /);
   expect(code).toBe(2);
+  expect(existsSync(join(cwd, 'world'))).toBe(false);
 });
 
 test('an invalid lab.yaml with a new name does not select the old lab', async () => {

@@ -14,6 +14,12 @@ function getSimulatorDirectory({ firstHost: host }: Lab): string {
   return where.is === 'simulated' ? where.directory : '';
 }
 
+/** Whether a `--host` value names a simulated host that already exists. Opening one that does not would create it. */
+export async function isExistingSimulatedHost(at: string | undefined): Promise<boolean> {
+  const where = parseHostLocation(at, '--host');
+  return where.is === 'simulated' && (await loadSimulator()).readXenCapabilities(where.directory) !== undefined;
+}
+
 /** No sandbox has xm, so a simulated xm dom0 gets the same checks as the user's own. */
 // eslint-disable-next-line no-restricted-syntax -- see above
 const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { usersHosts: true as const } : {});
