@@ -1,5 +1,7 @@
 #!/bin/sh
-# Functions that identify and stop a command's session (credentials(7)). They need only POSIX sh, sleep(1) and the
+# Functions that identify and stop a command's session (credentials(7)), for other scripts to source. Each command runs
+# in a session of its own, so the session holds all of its descendants except daemons.
+# They return results in variables, which avoids starting a subshell. They need only POSIX sh, sleep(1) and the
 # /proc of Linux 2.6.18, and print errors for processes that exit while being read.
 
 # Usage: identify_session SESSION
@@ -11,6 +13,7 @@ identify_session() {
   read -r line < "/proc/$1/stat"
   # shellcheck disable=SC2086 # Splits the fields after the process name (proc_pid_stat(5)).
   set -- ${line##*) }
+  # This is field 22, starttime.
   started=${20}
 }
 

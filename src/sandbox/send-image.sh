@@ -1,7 +1,9 @@
 #!/bin/sh
-# Usage: send-image.sh DIRECTORY PACK COMMAND…
-# Pipes the root filesystem of the image in DIRECTORY to COMMAND. PACK is a shell command that archives the current
-# directory to stdout. If it fails, trailing garbage corrupts the archive so that unpacking fails too.
+# Usage: send-image.sh DIRECTORY PACK RECEIVER…
+# Sends the OS image in DIRECTORY to another machine, by piping its root filesystem to the RECEIVER command, such as
+# ssh. PACK is a shell command that archives the current directory to stdout.
+# A pipeline's exit code is that of its last command. So if PACK fails, garbage is appended to the archive, which makes
+# the receiver fail too.
 directory=$1 pack=$2
 shift 2
 { (cd "$directory/root" && sh -c "$pack") || echo incomplete; } | "$@"

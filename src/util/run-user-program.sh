@@ -1,24 +1,49 @@
 #!/bin/sh
 # Usage: run-user-program.sh LIMIT OVERFLOW_MESSAGE COMMAND…
-# Runs a user-supplied program on a guest and exits when it does. Its background processes may keep running and
-# printing. If stdout or stderr exceeds LIMIT bytes, the script closes it and prints OVERFLOW_MESSAGE.
+# Runs a user-supplied program on a guest and exits when it does, with its exit code. It does not wait for daemons that
+# the program has started, even though they keep its stdout and stderr open. To that end, each stream goes through a
+# filter, which stops at a marker line that this script appends once the program has exited.
+# If either stream exceeds LIMIT bytes, the script closes it, prints OVERFLOW_MESSAGE and exits with 1.
+#
+# File descriptors:
+#   3  the pipe to the stdout filter
+#   4  the outcome: the program's exit code, or the word `overflow`
+#   5  this script's own stdout
+#   6  a filter's stdin, which a background job would otherwise lose
 limit=$1 overflow_message=$2 end_marker=end-of-the-program-$$
 shift 2
+marker_found=7
 
-# Runs a filter line-buffered so that a hung program's last lines are not lost. Red Hat 5 has no stdbuf(1).
-unbuffered() { if command -v stdbuf > /dev/null; then exec stdbuf -oL "$@"; else exec "$@"; fi; }
+# Line buffering ensures that a hung program's last lines are not lost. RHEL 5 has no stdbuf(1).
+exec_line_buffered() {
+  if command -v stdbuf > /dev/null; then exec stdbuf -oL "$@"; fi
+  exec "$@"
+}
 
-# Copies stdin up to the end marker, then drains the rest in the background, since a closed pipe would kill a server.
-# sed(1) exits with 7 at the marker. The memory limit guards against an endless line.
-forward_output() {
-  # shellcheck disable=SC3045 # dash and bash have -v.
-  if (ulimit -v 262144; unbuffered sed -n -e "/$end_marker\$/{" -e "s///" -e '/./p' -e q7 -e '}' -e p)
-    [ $? = 7 ]; then
-    exec 6<&0
-    cat <&6 > /dev/null 2>&1 3>&- 4>&- 5>&- &
+# Copies stdin up to the marker. Fails if it is cut short, as happens when head(1) closes the pipe at the limit.
+copy_until_marker() {
+  (
+    # The memory limit guards against an endless line.
+    # shellcheck disable=SC3045 # dash and bash have -v.
+    ulimit -v 262144
+    # At the marker, print any unterminated output that precedes it on the same line, and quit.
+    exec_line_buffered sed -n -e "/$end_marker\$/{" -e "s/$end_marker\$//" -e '/./p' -e "q$marker_found" -e '}' -e p
+  )
+  [ $? = $marker_found ]
+}
+
+# Discards what the program's daemons print later, because a closed pipe would kill them.
+drain_in_background() {
+  exec 6<&0
+  cat <&6 > /dev/null 2>&1 3>&- 4>&- 5>&- &
+}
+
+filter_stream() {
+  if copy_until_marker; then
+    drain_in_background
   else
     echo overflow >&4
-  fi | unbuffered head -c "$limit"
+  fi | exec_line_buffered head -c "$limit"
 }
 
 run_program() {
@@ -28,9 +53,17 @@ run_program() {
   echo "$end_marker"
 }
 
-# File descriptors: 3 is the stdout pipe, 4 reports how the program exited, and 5 is this script's stdout.
+# A pipe carries only stdout, so stderr takes its place there while the real stdout goes to descriptor 3.
+run_with_filtered_stderr() {
+  run_program "$@" 2>&1 >&3 | filter_stream >&2
+}
+
+run_with_filtered_output() {
+  run_with_filtered_stderr "$@" 3>&1 | filter_stream >&5
+}
+
 exec 5>&1
-outcome=$({ { run_program "$@" 2>&1 >&3 | forward_output >&2; } 3>&1 | forward_output >&5; } 4>&1)
+outcome=$(run_with_filtered_output "$@" 4>&1)
 case $outcome in
   *overflow*) printf '\n%s\n' "$overflow_message" >&2 && exit 1 ;;
   *) exit "${outcome:-1}" ;;

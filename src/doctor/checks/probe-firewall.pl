@@ -59,6 +59,7 @@ sub copy_nftables_rules {
   close $nft;
 }
 
+# As a control, the packet must arrive while there are no rules.
 is_delivered() or exit 1;
 copy_nftables_rules();
 system "$on_host iptables-save | iptables-restore --noflush";

@@ -1,7 +1,13 @@
 #!/bin/sh
-# Usage: begin_save SNAPSHOTS NAME
-# Creates the empty staging directory .new, then the marker of an unfinished save (facts/unfinished-save.ts).
+# A function for the scripts that save snapshots, which source this file.
+
+# Usage: begin_save SNAPSHOTS_DIRECTORY SNAPSHOT_NAME
+# Creates the empty staging directory `.new` for a snapshot, and the marker file `.saving`, which holds its name.
+# If the save is interrupted, the marker tells the next run to resume the guests (facts/unfinished-save.ts).
 begin_save() {
-  rm -rf "$1/.new" && mkdir -p "$1/.new" && printf %s "$2" > "$1/.new/.saving" &&
-    sync "$1/.new/.saving" && mv "$1/.new/.saving" "$1"
+  staging=$1/.new marker=$1/.saving
+  rm -rf "$staging" && mkdir -p "$staging" || return
+  # Write the marker under a temporary name, so that it is never seen empty, even after a power loss.
+  printf %s "$2" > "$staging/.saving" && sync "$staging/.saving" || return
+  mv "$staging/.saving" "$marker"
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Prints the state that an agent may add to a guest, one item per line: addresses, links, routes, mounts and
-# firewall rules. Volatile items are omitted: counters, lifetimes, link-local addresses and login session mounts.
+# Prints the state that a resource agent may add to a guest, one item per line: addresses, links, routes, mounts and
+# firewall rules. `lab check` compares it before the start and after the stop of a resource.
+# Volatile items are omitted: counters, lifetimes, link-local addresses and login session mounts.
 # Any read error is fatal, since it could hide something that an agent left behind.
 set -e
 
@@ -40,7 +41,7 @@ filter_optional_output() {
   filter_output '$2 !~ /^\/(run\/(user|credentials)|proc\/sys\/fs\/binfmt_misc)/ { print "mount", $2 }' \
     cat /proc/self/mounts
   for save in iptables-save ip6tables-save; do filter_optional_output 'sub(/^-A /, "rule ")' "$save"; done
-  # nft also lists iptables rules, in tables with these names.
+  # nft also lists iptables rules, in tables with these names. Chains and sets have handles too, but open a block.
   filter_optional_output '
     $1 == "table" { is_iptables_table = $3 ~ /^(filter|nat|mangle|raw)$/ && $2 ~ /^ip/; next }
     !is_iptables_table && / # handle / && !/\{ # handle/ { sub(/ # handle.*/, ""); $1 = $1; print "rule", $0 }

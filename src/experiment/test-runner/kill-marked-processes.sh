@@ -1,4 +1,6 @@
 #!/bin/sh
+# A function for other scripts to source.
+
 # Usage: kill_marked_processes MARKER
 # Kills every process whose variable LAB_TEST_MARKER is MARKER or starts with "MARKER/". All of a test's descendants
 # inherit the variable, even those that leave its process group.

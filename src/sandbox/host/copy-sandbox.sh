@@ -1,8 +1,13 @@
 #!/bin/sh
 # Usage: copy-sandbox.sh FROM TO SNAPSHOTS SNAPSHOT
-# Copies the directory FROM of a running sandbox host with container guests to the new directory TO. Only SNAPSHOT
-# is copied from the host's SNAPSHOTS directory, and the new guests are empty until it is restored.
-# The `host` and `layers` symlinks still point into FROM, so both hosts share the same root filesystems.
+# Clones a running sandbox with container guests, so that tests can run on several clusters in parallel. FROM is the
+# sandbox's directory, and TO is the new one. SNAPSHOTS is the path of the snapshots inside the sandbox.
+# The guests' current files are left out. Only SNAPSHOT is copied, and the new guests are empty until it is restored.
+# The sandbox's directory holds:
+#   changes        the writable layer of its root filesystem, which includes the snapshots
+#   host, layers   symlinks to the read-only layers. They still point into FROM, so both sandboxes share those.
+#   systems        the read-only layers themselves, which are therefore left out
+#   images         a directory for each guest, with its files in `changes` and `work`
 . ../../steps/trees/archive.sh
 from=$1 to=$2 snapshots=changes$3 snapshot=$4
 mkdir -p "${to%/*}" && mkdir -m 700 "$to" || exit

@@ -1,4 +1,6 @@
 #!/bin/sh
+# A function for other scripts to source.
+
 # Usage: exec_in_scope NAME DESCRIPTION COMMAND…
 # Execs COMMAND in a systemd unit outside any login session. Does nothing if systemd is not running.
 #

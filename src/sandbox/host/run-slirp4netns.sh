@@ -1,6 +1,7 @@
 #!/bin/sh
-# Usage: run-slirp4netns.sh SANDBOX_PID COMMAND…
-# Runs slirp4netns(1), which creates the tap0 interface on the sandbox host whose systemd has that PID.
+# Usage: run-slirp4netns.sh SANDBOX_PID SLIRP4NETNS [OPTION…]
+# Gives a sandbox access to the network without root. slirp4netns(1) creates the interface tap0 in the namespaces of
+# the sandbox's systemd, which has SANDBOX_PID.
 sandbox_pid=$1
 shift
 # tail(1) exits with the sandbox host. That closes slirp4netns's stdin, so it exits too (--exit-fd).

@@ -1,5 +1,7 @@
 #!/bin/sh
-# Usage: pack OPTION… and unpack OPTION…
+# Functions for other scripts to source.
+
+# Usage: pack TAR_OPTION… and unpack TAR_OPTION…
 # tar(1) wrappers that preserve sparse files, ownership and extended attributes. Hard links are preserved by
 # default.
 # Owners are numeric, because the host's usernames would map to different users on a guest.

@@ -1,9 +1,11 @@
 #!/bin/sh
 # Usage: console.sh UNIT NAMESPACE…
-# Logs in to the container that UNIT runs. Each NAMESPACE is an nsenter(1) option. Only pass the container's private
-# namespaces, because Linux denies access to the others.
+# Implements `lab console`: opens a root login in the container that the systemd UNIT runs.
+# Each NAMESPACE is an nsenter(1) option. Only pass the container's private namespaces, because Linux denies access
+# to the others.
 init_pid=$(pgrep -P "$(systemctl show --property MainPID --value "$1")") || exit
 shift
+# Turn `24 80` into `24 cols 80`, to follow `stty rows` below.
 size=$(stty size | sed 's/ / cols /')
 export init_pid size namespaces="$*"
 # script(1) allocates the terminal that login(1) needs inside the container. The command is passed in a variable

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Usage: abandon-save.sh SNAPSHOTS NAME GUESTS
 # Ends an unfinished save without restoring any memory. Guests that are off can then boot from their disks.
+# finish-save.sh sets staging and snapshot, the two directories that may hold the guests' saved memory.
 . ./finish-save.sh
 
 # libvirt reports a domain as saved until it has run again, which its own definition may not allow right now. Starting

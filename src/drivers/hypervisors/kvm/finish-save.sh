@@ -1,5 +1,7 @@
 #!/bin/sh
-# The functions that end a save. They act on the guests' current state, so they can be rerun after any interruption.
+# Functions that end a snapshot save, for other scripts to source. Saving a KVM guest writes its memory to the file
+# GUEST.save and stops it, so every guest must then be restored from that file and resumed.
+# The functions act on the guests' current state, so they can be rerun after any interruption.
 # The calling script's first arguments must be SNAPSHOTS NAME GUESTS, as for save.sh.
 . ./snapshot-helpers.sh
 snapshots=$1 staging=$1/.new snapshot=$1/$2 marker=$1/.saving guests=$3

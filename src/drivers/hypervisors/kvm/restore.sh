@@ -1,6 +1,7 @@
 #!/bin/sh
 # Usage: restore.sh CHECK_SPACE OVERWRITE MARKER SNAPSHOT DISKS RUNNING SAVED DISK…
-# Restores all guests from a snapshot. restore.ts explains the exit codes.
+# Restores all KVM guests' disks and memory from a snapshot. Exits with 1 if the disks are unchanged, 2 if they are
+# partly restored, and 3 if they are restored but a guest has not resumed.
 #   CHECK_SPACE, OVERWRITE  the source of check-space.pl and overwrite-disk.pl
 #   MARKER                  the path of the file that marks an unfinished restore
 #   SNAPSHOT, DISKS         the directories that hold the snapshot and the current disks

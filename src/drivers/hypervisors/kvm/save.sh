@@ -8,6 +8,9 @@
 . ./finish-save.sh
 begin_save "$1" "$2" || exit 1
 shift 3
+
+# finish-save.sh has set guests, snapshots, staging and snapshot from the arguments. Pause all guests first, so that the
+# snapshot captures one point in time. Then save their memory, copy the disks, and give the snapshot its final name.
 # shellcheck disable=SC2086 # The guest list is space-separated.
 printf '%s\n' $guests | virsh_each suspend {} &&
   printf '%s\n' $guests | virsh_each save {} "$staging/{}.save" &&
@@ -17,7 +20,10 @@ printf '%s\n' $guests | virsh_each suspend {} &&
       sync_tree "$staging"
   ) &&
   mv "$staging" "$snapshot" && sync "$snapshots"
+
+# Resume the guests whether or not that worked.
 if restore_memory && finish_save; then
+  # Succeed only if the snapshot is complete.
   [ -d "$snapshot" ]
 elif [ -d "$snapshot" ]; then
   exit 3

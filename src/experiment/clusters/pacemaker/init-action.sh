@@ -1,21 +1,25 @@
 #!/bin/sh
 # Usage: init-action.sh ACTION SCRIPT
 # Calls an init script as Pacemaker does and exits with an OCF exit code (LSB 5.0, "Init Script Actions").
-[ -x "$2" ] || exit 5
-case $1 in
+OCF_ERR_GENERIC=1 OCF_ERR_UNIMPLEMENTED=3 OCF_ERR_INSTALLED=5 OCF_NOT_RUNNING=7
+action=$1 script=$2
+
+[ -x "$script" ] || exit $OCF_ERR_INSTALLED
+case $action in
   start)
-    # Many scripts start a unit, and the tests would exceed its StartLimitBurst. Others have no unit to reset.
-    systemctl reset-failed "${2##*/}" 2> /dev/null
-    "$2" start || exit 1
+    # Many scripts start a unit, and the tests would exceed its StartLimitBurst. Others have none, so ignore errors.
+    systemctl reset-failed "${script##*/}" 2> /dev/null
+    "$script" start || exit $OCF_ERR_GENERIC
     ;;
-  stop) "$2" stop || exit 1 ;;
+  stop) "$script" stop || exit $OCF_ERR_GENERIC ;;
   monitor | probe)
-    "$2" status
+    "$script" status
     case $? in
       0) ;;
-      1 | 2 | 3) exit 7 ;;
-      *) exit 1 ;;
+      # LSB: dead with a PID file, dead with a lock file, or stopped.
+      1 | 2 | 3) exit $OCF_NOT_RUNNING ;;
+      *) exit $OCF_ERR_GENERIC ;;
     esac
     ;;
-  *) exit 3 ;;
+  *) exit $OCF_ERR_UNIMPLEMENTED ;;
 esac

@@ -2,29 +2,32 @@
 # Usage: unit-action.sh ACTION UNIT
 # Controls a systemd unit as Pacemaker does and exits with an OCF exit code.
 # Like Pacemaker, it disables systemd's automatic restart for the services that it starts.
-override=/run/systemd/system/$2.d/50-lab-check.conf
-case $1 in
+OCF_ERR_GENERIC=1 OCF_ERR_UNIMPLEMENTED=3 OCF_ERR_INSTALLED=5 OCF_NOT_RUNNING=7
+action=$1 unit=$2
+override=/run/systemd/system/$unit.d/50-lab-check.conf
+case $action in
   start)
-    if [ "${2##*.}" = service ]; then
-      mkdir -p "${override%/*}" && printf '[Service]\nRestart=no\n' > "$override" && systemctl daemon-reload || exit 1
+    if [ "${unit##*.}" = service ]; then
+      mkdir -p "${override%/*}" && printf '[Service]\nRestart=no\n' > "$override" &&
+        systemctl daemon-reload || exit $OCF_ERR_GENERIC
     fi
     # The tests would exceed the unit's StartLimitBurst. This command fails if the unit is not loaded.
-    systemctl reset-failed "$2" 2> /dev/null
-    began=$(date +%s)
-    systemctl start "$2" && exit
-    journalctl --unit "$2" --since "@$began" --lines 30 --output cat
-    exit 1
+    systemctl reset-failed "$unit" 2> /dev/null
+    start_time=$(date +%s)
+    systemctl start "$unit" && exit
+    journalctl --unit "$unit" --since "@$start_time" --lines 30 --output cat
+    exit $OCF_ERR_GENERIC
     ;;
   stop)
-    systemctl stop "$2" || exit 1
-    [ ! -e "$override" ] || { rm "$override" && systemctl daemon-reload; } || exit 1
+    systemctl stop "$unit" || exit $OCF_ERR_GENERIC
+    [ ! -e "$override" ] || { rm "$override" && systemctl daemon-reload; } || exit $OCF_ERR_GENERIC
     ;;
   monitor | probe)
-    [ "$(systemctl show --value --property LoadState "$2")" != not-found ] || exit 5
-    systemctl is-active "$2" && exit
+    [ "$(systemctl show --value --property LoadState "$unit")" != not-found ] || exit $OCF_ERR_INSTALLED
+    systemctl is-active "$unit" && exit
     # A server that exited by itself has usually logged why.
-    ! systemctl --quiet is-failed "$2" || journalctl --unit "$2" --boot --lines 12 --output cat
-    exit 7
+    ! systemctl --quiet is-failed "$unit" || journalctl --unit "$unit" --boot --lines 12 --output cat
+    exit $OCF_NOT_RUNNING
     ;;
-  *) exit 3 ;;
+  *) exit $OCF_ERR_UNIMPLEMENTED ;;
 esac

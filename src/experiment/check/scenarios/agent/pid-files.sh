@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: pid-files.sh PID [PATH…]
-# Prints the files under /run or among the PATHs that contain nothing but this PID.
+# Finds a server's PID files: prints the files under /run or among the PATHs that contain nothing but this PID.
 command -v find > /dev/null || { echo 'find is not installed in the guest' >&2; exit 1; }
 pid=$1
 shift
@@ -13,4 +13,5 @@ trap 'rm -f "$errors"' EXIT
 } 2> "$errors" | while read -r file; do
   [ "$(tr -d ' \n\0' < "$file")" != "$pid" ] || readlink -f "$file"
 done | sort -u
+# Fail if there were any other errors.
 ! grep -v 'No such file or directory\|Not a directory' "$errors" >&2
