@@ -5,7 +5,7 @@ import { getDrivers } from '../../src/drivers/index.ts';
 import type { CommandChange } from '../../src/model/change.ts';
 import { UnmanagedObjectError } from '../../src/model/errors.ts';
 import type { HostReaders, Step, Task } from '../../src/model/step.ts';
-import { isClusterConfigured } from './cluster-configured.ts';
+import { canGainQuorum, isClusterConfigured } from './cluster-configured.ts';
 
 /** Returns a predicate that matches the step that boots this guest. */
 export const isBootStepFor = (guest: Guest) => (step: Step) => 'provides' in step && step.provides === guest.name;
@@ -50,7 +50,9 @@ function withExcludeGuestHint(lab: Lab, { name }: Guest, boot: Task): Task {
   const workaround =
     `to start the cluster without ${name} for now, run: lab up --without ${name} ` +
     `(this powers off ${name} and overrides corosync's wait_for_all)`;
-  const findWorkaround = async (readers: HostReaders) =>
-    (await isClusterConfigured(readers, lab, filterLabToNodes(lab).guests)) ? workaround : undefined;
+  const findWorkaround = async (readers: HostReaders) => {
+    const isConfigured = await isClusterConfigured(readers, lab, filterLabToNodes(lab).guests);
+    return isConfigured && (await canGainQuorum(readers, lab, others)) ? workaround : undefined;
+  };
   return { ...boot, waitPolicy: { ...waitPolicy, findWorkaround } };
 }

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isClusterConfigured } from '../../recipes/guests/cluster-configured.ts';
+import { canGainQuorum, isClusterConfigured } from '../../recipes/guests/cluster-configured.ts';
 import {
   findPrerequisiteChapterIds,
   selectChaptersById,
@@ -102,7 +102,7 @@ async function isInStoppedSandbox(context: LabContext): Promise<boolean> {
 
 /**
  * `--without` starts guests, but configures neither them nor their cluster.
- * @throws RefusedError unless `lab up` has done so
+ * @throws RefusedError unless `lab up` has done so, or if the remaining nodes cannot gain quorum
  */
 async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
   const { lab, hosts, session } = context;
@@ -111,12 +111,18 @@ async function assertCanStartWithout(context: LabContext, absent: readonly strin
   const action = `start the cluster without ${joinWithAnd(absent)}`;
   assertLayoutApplied(context, action);
   const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
-  if ((await isClusterConfigured({ host: on(lab.firstHost.name), on }, lab, nodes)) !== false) return;
-  throw new RefusedError(
-    `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,
-    'if a guest cannot boot, remove it from lab.yaml for now; ' +
-      `to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
-  );
+  const readers = { host: on(lab.firstHost.name), on };
+  const up = appendLabSelectionFlags('lab up', session);
+  if ((await isClusterConfigured(readers, lab, nodes)) === false)
+    throw new RefusedError(
+      `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,
+      `if a guest cannot boot, remove it from lab.yaml for now; to finish building the lab, run: ${up}`,
+    );
+  if (!(await canGainQuorum(readers, lab, nodes)))
+    throw new RefusedError(
+      `cannot ${action}, because ${joinWithAnd(nodes.map(({ name }) => name))} alone would not have quorum`,
+      `if a guest cannot boot, remove it from lab.yaml for now; to start all the guests, run: ${up}`,
+    );
 }
 
 /** Returns a message and hint if `--only` omits an incomplete chapter that the selected ones depend on. */

@@ -31,8 +31,10 @@ export function getLabLayout({ guests, networks, disks, sharedDirectory, fencing
 export function listLayoutEdits(from: LabLayout, to: LabLayout): readonly string[] {
   const keys = [...new Set([...Object.keys(from), ...Object.keys(to)])].filter((key) => from[key] !== to[key]);
   const isInAddedOrRemovedGuest = (key: string) => keys.some((other) => key.startsWith(`${other}.`));
+  // By default, a guest's address follows from the subnet.
+  const followsSubnet = (key: string) => keys.includes('network.subnet') && /^guests\..*\.address$/.test(key);
   return keys
-    .filter((key) => !isInAddedOrRemovedGuest(key))
+    .filter((key) => !isInAddedOrRemovedGuest(key) && !followsSubnet(key))
     .map((key) => {
       const value = to[key];
       if (value === undefined || value === 'unset') return `remove ${key}`;

@@ -1,6 +1,7 @@
 import { getLabLayout, listLayoutEdits } from '../config/layout.ts';
 import { RefusedError } from '../model/errors.ts';
 import { joinWithAnd } from '../util/text.ts';
+import { listLabEdits } from './applied-lab.ts';
 import type { LabContext } from './context.ts';
 import { appendLabSelectionFlags } from './session.ts';
 
@@ -18,8 +19,10 @@ export function assertLayoutApplied({ lab, getAppliedLab, session }: LabContext,
     ...(applied ? listLayoutEdits(getLabLayout(applied), getLabLayout(lab)) : []),
   ]);
   if (edits.size === 0) return;
+  const needsRestart = applied && listLabEdits(applied, lab).some(({ effect }) => effect === 'restart');
+  const commands = needsRestart ? ['lab down', 'lab up'] : ['lab up'];
   throw new RefusedError(
-    `cannot ${action} until ${lab.name} matches lab.yaml; lab up has yet to ${joinWithAnd([...edits])}`,
-    `to apply lab.yaml, run: ${appendLabSelectionFlags('lab up', session)}`,
+    `cannot ${action} until the lab matches lab.yaml; lab up has yet to ${joinWithAnd([...edits])}`,
+    `to apply lab.yaml, run: ${commands.map((command) => appendLabSelectionFlags(command, session)).join(' && ')}`,
   );
 }

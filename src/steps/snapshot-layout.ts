@@ -34,7 +34,7 @@ const layoutSchema = z.record(z.string(), z.string());
 export const createSnapshotMismatchError = (snapshot: string, edits: readonly string[]): RefusedError =>
   new RefusedError(
     `cannot restore snapshot ${snapshot}, because the lab has changed since it was saved`,
-    `to restore it, edit lab.yaml (${edits.join(', ')}), run lab up, then repeat this command`,
+    `to restore it, edit lab.yaml (${edits.join(', ')}), apply it with lab down && lab up, then repeat this command`,
   );
 
 /**

@@ -104,7 +104,7 @@ test('an unhealthy cluster is not tested', async () => {
   const run = await runLab(['fence-test', '--real', 'frederick', '--yes', ...hostArgs], { cwd });
   expect(run).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('cannot run the fence test until lolcats matches lab.yaml'),
+    stderr: expect.stringContaining('cannot run the fence test until the lab matches lab.yaml'),
   });
   expect(run.stdout).not.toContain('Report:');
 });

@@ -60,6 +60,29 @@ test.each([
   expect(plan).toEqual(refusal);
 });
 
+test('lab up --without and its dry run both refuse to leave a minority of the nodes', async () => {
+  const cwd = createTempDirectory();
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: [a, b, c]\nstorage: none\n');
+  await run(cwd, 'up');
+
+  const plan = await run(cwd, 'up --without b --without c --dry-run');
+  const refusal = await run(cwd, 'up --without b --without c --yes');
+
+  expect(refusal.stderr).toContain('cannot start the cluster without b and c, because a alone would not have quorum');
+  expect(refusal).toMatchObject({ code: 1, stdout: '' });
+  expect(plan).toEqual(refusal);
+  expect((await run(cwd, 'up --without c --yes')).code).toBe(0);
+});
+
+test('the hint for an unapplied subnet includes the restart that it requires', async () => {
+  const cwd = await createRunningLabCopy();
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: [molly, frederick]\nnetwork: { subnet: 10.1.2.0/24 }\n');
+
+  const { stderr } = await run(cwd, 'up --without molly');
+
+  expect(stderr).toMatch(/has yet to set network.subnet to 10.1.2.0\/24\n.*run: lab down.* && lab up/);
+});
+
 test.each([
   ['a new lab', () => Promise.resolve(createTempDirectory()), false],
   ['a lab that has been complete', createRunningLabCopy, true],

@@ -9,6 +9,7 @@ test.each([
   ['guests: [a, b, c]', ['add guests.c']],
   ['guests: [a]', ['remove guests.b']],
   ['guests: { a: {}, b: { address: 192.168.77.50 } }', ['set guests.b.address to 192.168.77.50']],
+  ['guests: [a, b]\nnetwork: { subnet: 10.1.2.0/24 }', ['set network.subnet to 10.1.2.0/24']],
   ['guests: [a, b]\nfencing: { port: 1230 }', ['set fencing.port to 1230']],
   ['guests: [a, b]\nfencing: { device: ipmi }', ['set fencing.device to ipmi']],
   ['guests: [a, b]\nstorage: none', ['remove storage.directory']],

@@ -20,6 +20,12 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
       { 'guests.NAME.nodeId': 7 },
       'up',
     ],
+    'the remaining node would not have quorum': [
+      { 'cluster.auto_tie_breaker': true },
+      'up',
+      'down',
+      'up --without frederick',
+    ],
     'the subnet changes': ['up', { 'network.subnet': '10.1.2.0/24' }, 'up'],
   },
   containers: {
