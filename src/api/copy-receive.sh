@@ -1,14 +1,20 @@
 #!/bin/sh
 # Usage: copy-receive.sh TARGET PATTERN
-# Unpacks the archives on stdin and moves their files into the directory TARGET, or renames a single file to TARGET.
+# The receiving end of `lab copy`. Unpacks the archives on stdin and moves their files into the directory TARGET, or
+# renames a single file to TARGET. If TARGET is a device or a pipe, such as /dev/stdout, the file is written to it.
 # The sender may be a hostile guest, so only names matching PATTERN are accepted, with no devices or setuid bits.
+# The PATTERN `.` means that the contents of a whole directory were requested, and accepts any name.
 target=$1 directory=$1 pattern=$2
+
+is_stream() { [ -c "$1" ] || [ -p "$1" ]; }
+
+# Unpack into a temporary directory on the target's filesystem, so that files can be renamed into place.
 [ -d "$target" ] || case $target in
   */) echo "$target: no such directory" >&2 && exit 1 ;;
   *) directory=$(dirname -- "$target") ;;
 esac
 [ -d "$directory" ] || { echo "$directory: no such directory" >&2; exit 1; }
-[ ! -c "$target" ] && [ ! -p "$target" ] || directory=${TMPDIR:-/tmp}
+if is_stream "$target"; then directory=${TMPDIR:-/tmp}; fi
 work=$(mktemp -d "$directory/.lab-copy.XXXXXX") || exit
 trap 'chmod -R u+rwX "$work"; rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
@@ -20,25 +26,36 @@ mkdir "$work/files"
 rm "$work/files/.lab-copy-end" 2> /dev/null || { echo 'the transfer was interrupted' >&2; exit 1; }
 [ -z "$(find "$work/files" ! -type f ! -type d ! -type l)" ] || { echo 'cannot copy devices or pipes' >&2; exit 1; }
 
-# copy-send.sh never sends a top-level symlink, and its wildcards do not match hidden files.
+# Usage: is_requested PATH
 is_requested() {
-  [ "$pattern" != . ] || return 0
-  [ ! -L "$1" ] || return
-  case ${1##*/} in "$pattern") return 0 ;; .*) [ "${pattern#.}" != "$pattern" ] || return ;; esac
+  name=${1##*/}
+  if [ "$pattern" = . ]; then return 0; fi
+  # copy-send.sh never sends a top-level symlink.
+  if [ -L "$1" ]; then return 1; fi
+  if [ "$name" = "$pattern" ]; then return 0; fi
+  # As in the shell, a wildcard matches a hidden file only if the pattern also starts with a dot.
+  if [ "${name#.}" != "$name" ] && [ "${pattern#.}" = "$pattern" ]; then return 1; fi
   # shellcheck disable=SC2254 # It is a pattern.
-  case ${1##*/} in $pattern) ;; *) return 1 ;; esac
+  case $name in
+    $pattern) return 0 ;;
+    *) return 1 ;;
+  esac
 }
 
-# cp(1) replaces symlinks and merges directories.
+# Usage: install_file FROM TO
 install_file() {
-  if [ -d "$1" ] && [ -e "$2" ]; then
-    cp -aT --no-preserve=ownership --remove-destination -- "$1" "$2"
-  elif [ "$2" = "$target" ] && { [ -c "$2" ] || [ -p "$2" ]; }; then
-    cat -- "$1" >> "$2"
+  from=$1 to=$2
+  if [ -d "$from" ] && [ -e "$to" ]; then
+    # Merge the directories, replacing any symlinks.
+    cp -aT --no-preserve=ownership --remove-destination -- "$from" "$to"
+  elif [ "$to" = "$target" ] && is_stream "$to"; then
+    cat -- "$from" >> "$to"
   else
     # Keep the replaced file's owner, since a service may need to read it. Only root can change ownership.
-    [ ! -f "$2" ] || [ -L "$2" ] || [ "$(id -u)" != 0 ] || chown --reference="$2" -- "$1" || return
-    mv -fT -- "$1" "$2"
+    if [ -f "$to" ] && [ ! -L "$to" ] && [ "$(id -u)" = 0 ]; then
+      chown --reference="$to" -- "$from" || return
+    fi
+    mv -fT -- "$from" "$to"
   fi
 }
 

@@ -12,6 +12,7 @@ send() {
   [ -e "$1" ] || { echo "$1: no such file or directory" >&2; exit 1; }
   name=$(basename -- "$1") follow=
   # Follow a symlink given by the user, but preserve symlinks inside directories.
+  # For a directory, a trailing `/.` has that effect.
   if [ -d "$1" ]; then name=$name/.; else follow=--dereference; fi
   # shellcheck disable=SC2086 # `options` has several words.
   (set -f && tar -c --sparse $options $follow -C "$(dirname -- "$1")" -f - -- "$name")
@@ -22,8 +23,12 @@ send() {
 if [ -e "$1" ]; then
   send "$1"
 else
+  # With an empty IFS, $1 is expanded as a glob but not split at spaces. `send` needs IFS back to split its options.
   IFS=
-  for found in $1; do IFS=' ' && send "$found"; done
+  for found in $1; do
+    IFS=' '
+    send "$found"
+  done
 fi
 marker_directory=$(mktemp -d) && : > "$marker_directory/.lab-copy-end" &&
   tar -c -C "$marker_directory" -f - .lab-copy-end && rm -r "$marker_directory"

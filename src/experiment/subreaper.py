@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-# Runs programs in a guest and tracks all their descendants.
+# Runs programs in a guest and tracks all their descendants. `lab check` calls resource agents through it, to see which
+# processes they leave behind or kill.
 # Reads one JSON request per line from stdin and writes one response line to stdout. See subreaper.ts for the
 # requests.
 # Undoes its changes when stdin closes, which also happens if lab is killed.
@@ -22,6 +23,7 @@ ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
 PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 # In bytes. The same limit applies to all user programs (util/user-program.ts).
 MAX_OUTPUT_BYTES = 64 * 1024 ** 2
+OCF_ERR_INSTALLED = 5
 signals_received = []
 bystanders = []
 held_ports = []
@@ -90,6 +92,11 @@ def spawn(argv, env, output, directory='/'):
 
 
 def call(argv, env, timeoutMs):
+    """Runs a program and returns its exit code, duration and output. The result has no code if the program was killed.
+
+    That happens on a timeout, or if this process receives a signal: a buggy agent may signal its caller, which in a
+    real cluster is Pacemaker.
+    """
     start_time = time.monotonic()
     del signals_received[:]
     exit_codes.clear()
@@ -100,7 +107,7 @@ def call(argv, env, timeoutMs):
             # Linux reports a missing interpreter as a missing script.
             first_line = read(argv[0]).partition('\n')[0] if isinstance(error, FileNotFoundError) else ''
             reason = 'interpreter %r not found on this guest' % first_line[2:] if first_line else str(error)
-            return {'code': 5, 'ms': 0, 'output': reason, 'signals': []}
+            return {'code': OCF_ERR_INSTALLED, 'ms': 0, 'output': reason, 'signals': []}
         while pid not in exit_codes and not signals_received and time.monotonic() - start_time < timeoutMs / 1000:
             # Keep an agent with runaway output from filling the guest's disk.
             if os.fstat(output.fileno()).st_size > MAX_OUTPUT_BYTES:
@@ -119,6 +126,7 @@ def call(argv, env, timeoutMs):
 
 
 def spawn_bystander(directory):
+    """Starts an unrelated process, which a correct agent must leave alone, and returns its PID."""
     bystanders.append(spawn(['sleep', '3600'], {}, subprocess.DEVNULL, directory))
     return bystanders[-1]
 
@@ -150,6 +158,7 @@ def undo():
 
 
 def set_exit_calls(calls):
+    """Sets the programs to run on exit, and takes a lock that lasts until then, so that others can wait for them."""
     exit_calls[:] = calls
     # Subreaper.afterCleanupPrefix waits for this lock.
     fcntl.flock(os.open('/run/lab-keeper.lock', os.O_CREAT, 0o600), fcntl.LOCK_SH)

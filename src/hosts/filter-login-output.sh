@@ -23,4 +23,5 @@ code=$({
     { "$@" 2>&1 >&4 3>&- 4>&- 5>&-; echo $? >&5; } | skip_to_marker >&2 3>&- 4>&-
   } 4>&1 | skip_to_marker >&3
 } 5>&1)
+# ssh itself exits with 255 if the connection fails.
 exit "${code:-255}"

@@ -1,9 +1,18 @@
 #!/bin/sh
 # Usage: lock.sh LOCK WORK_LOCK OWNER SECONDS [HEARTBEAT_TIMEOUT]
-# Acquires a lab's lock by holding flock(1) on LOCK until stdin closes, so the lock is released when lab exits or
-# disconnects. Writes OWNER to the file so that other runs can identify the holder.
+# Acquires a lab's lock and holds it until stdin closes, so the lock is released when lab exits or disconnects.
+#   LOCK (fd 9)        the file that one run holds an exclusive flock(1) on. It contains OWNER, for other runs to show.
+#   WORK_LOCK (fd 8)   the file that each running command holds a shared lock on (work-lock.ts). A command can outlive a
+#                      killed run, so the next run waits up to SECONDS for it. The file contains the heartbeat count.
 # With HEARTBEAT_TIMEOUT, lab sends a line every second, and the lock expires after that many seconds without one.
 # TCP alone would take 15 minutes to 2 hours to notice that lab is gone.
+#
+# The script prints these lines for lab:
+#   held      the lock has been acquired
+#   waiting   a killed run's command is still running
+#   silent    the holder's heartbeat has stalled, so its lock is about to expire
+#   alive     this script's own heartbeat
+# lab sends `gone` after `lab destroy`, to have the lock files removed.
 # Exit codes: 44 if another run holds the lock, 45 if WORK_LOCK is still busy after SECONDS.
 lock=$1 work_lock=$2 owner=$3 seconds=$4 heartbeat_timeout=$5
 
@@ -34,6 +43,7 @@ read_available() {
   timer=$!
   # shellcheck disable=SC2016 # The inner shell expands this.
   setsid sh -c 'dd bs=65536 count=1; kill -s KILL "$0"' "$timer" <&5 &
+  # The reader kills the timer once input has arrived, so a failed wait means success.
   wait "$timer" || return 0
   kill -s KILL -- "-$!"
   return 1
@@ -55,6 +65,7 @@ receive() {
 wait_for_stalled_holder() {
   [ -s "$work_lock" ] || return
   last_heartbeat=$(cat "$work_lock")
+  # A stalled holder gives up after its 25 s heartbeat timeout, so 40 s is enough.
   for second in $(seq 40); do
     ! flock -w 1 9 || return 0
     [ "$(cat "$work_lock")" = "$last_heartbeat" ] || return
@@ -78,8 +89,7 @@ exec 8>> "$work_lock" || exit 1
 is_held='' heartbeats=0
 printf '%s' "${heartbeat_timeout:+0}" > "$work_lock"
 
-# Every running command holds a shared work lock (see work-lock.ts). A command can outlive a killed run, so the next
-# run waits for it here. If lab exits during the wait, the broken pipe terminates this script.
+# Wait for the commands of a killed run. If lab exits during the wait, the broken pipe terminates this script.
 until flock -w 5 8; do
   echo waiting
   [ -z "$heartbeat_timeout" ] || receive || exit 1

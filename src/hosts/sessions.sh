@@ -5,43 +5,57 @@
 # /proc of Linux 2.6.18, and print errors for processes that exit while being read.
 
 # Usage: identify_session SESSION
-# Sets `boot` to the boot ID, and `started` to the session leader's start time, or to nothing if the leader has exited.
+# Sets `boot_id`, and sets `start_time` to the session leader's start time, or to nothing if the leader has exited.
 # shellcheck disable=SC2034 # The caller reads them.
 identify_session() {
-  read -r boot < /proc/sys/kernel/random/boot_id
+  read -r boot_id < /proc/sys/kernel/random/boot_id
   line=
   read -r line < "/proc/$1/stat"
   # shellcheck disable=SC2086 # Splits the fields after the process name (proc_pid_stat(5)).
   set -- ${line##*) }
   # This is field 22, starttime.
-  started=${20}
+  start_time=${20}
 }
 
-# Sets `groups` to the process groups in `sessions`, as arguments for kill. Fails if there are none.
-# A process with a session of its own is a daemon, except under the programs below, which create one for the command
-# that they run and wait for. Such sessions are added to `sessions`.
-list_groups() {
-  groups='' launchers=' ' leaders=''
+# Usage: scan_processes
+# Sets `groups` to the process groups in `sessions`, as arguments for kill, and adds any child sessions to `sessions`.
+# A process with a session of its own is a daemon, and is left alone, unless its parent is a "launcher" such as su,
+# which creates a session for the command that it runs and waits for.
+scan_processes() {
+  # other_leaders holds PARENT:SESSION for each session that is not in `sessions`.
+  groups='' launchers=' ' other_leaders=''
   for file in /proc/[0-9]*/stat; do
     read -r line < "$file" || continue
-    pid=${line%% *}
-    # shellcheck disable=SC2086 # The fields are state, parent, process group and session.
+    # shellcheck disable=SC2086 # Splits the fields after the process name.
     set -- ${line##*) }
-    case $1 in Z | X) continue ;; esac
+    pid=${line%% *} state=$1 parent=$2 group=$3 process_session=$4
+    # Skip zombies.
+    case $state in Z | X) continue ;; esac
     case " $sessions " in
-    *" $4 "*) ;;
-    *) [ "$pid" != "$4" ] || leaders="$leaders $2:$pid"; continue ;;
+    *" $process_session "*) ;;
+    *)
+      if [ "$pid" = "$process_session" ]; then other_leaders="$other_leaders $parent:$pid"; fi
+      continue
+      ;;
     esac
-    case "$groups " in *" -$3 "*) ;; *) groups="$groups -$3" ;; esac
+    case "$groups " in *" -$group "*) ;; *) groups="$groups -$group" ;; esac
     case $line in
     *' (su) '* | *' (runuser) '* | *' (sudo) '* | *' (apt) '* | *' (apt-get) '*) launchers="$launchers$pid " ;;
     esac
   done
-  known=$sessions
-  for leader in $leaders; do
-    case $launchers in *" ${leader%:*} "*) sessions="$sessions ${leader#*:}" ;; esac
+  for leader in $other_leaders; do
+    parent=${leader%:*} child_session=${leader#*:}
+    case $launchers in *" $parent "*) sessions="$sessions $child_session" ;; esac
   done
-  [ "$sessions" = "$known" ] || list_groups
+}
+
+# Scans until no further session turns up. Fails if `groups` is then empty.
+list_groups() {
+  known_sessions=
+  while [ "$sessions" != "$known_sessions" ]; do
+    known_sessions=$sessions
+    scan_processes
+  done
   [ -n "$groups" ]
 }
 
@@ -62,13 +76,13 @@ stop_session() {
   # A suspended process cannot handle SIGTERM.
   kill -s CONT -- $groups
   read_clock
-  since=$now killed=''
+  terminated_at=$now killed_at=''
   while list_groups; do
     read_clock
-    [ $((now - ${killed:-now})) -le 5 ] || return 1
-    if [ $((now - since)) -gt "$grace_period" ]; then
+    if [ -n "$killed_at" ] && [ $((now - killed_at)) -gt 5 ]; then return 1; fi
+    if [ $((now - terminated_at)) -gt "$grace_period" ]; then
       kill -s KILL -- $groups
-      killed=${killed:-$now}
+      killed_at=${killed_at:-$now}
     fi
     sleep 0.1
   done

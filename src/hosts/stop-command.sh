@@ -1,9 +1,14 @@
 #!/bin/sh
 # Usage: stop-command.sh SESSION BOOT_ID START_TIME GRACE_SECONDS
-# Stops the command that supervisor.sh reported with the first three arguments.
-# Exits with 0 only if it is no longer running.
+# Stops a command that lab has lost its connection to. supervisor.sh reported the first three arguments when it started
+# the command in its own session. Exits with 0 only if the command is no longer running.
 . ./sessions.sh
-identify_session "$1"
-# After a reboot, or once the session has ended, its ID may belong to someone else.
-[ "$boot" = "$2" ] && [ "${started:-$3}" = "$3" ] || exit 0
-stop_session "$1" "$4"
+session=$1 original_boot_id=$2 original_start_time=$3 grace_seconds=$4
+
+# This sets boot_id, and start_time unless the session's leader has exited.
+identify_session "$session"
+# After a reboot, or if another process now has the leader's PID, the command is gone and the ID is someone else's.
+if [ "$boot_id" != "$original_boot_id" ]; then exit 0; fi
+if [ -n "$start_time" ] && [ "$start_time" != "$original_start_time" ]; then exit 0; fi
+# Even without its leader, the session may still have processes.
+stop_session "$session" "$grace_seconds"

@@ -9,11 +9,15 @@
 #   end                                The last report.
 #
 # If lab disappears, the command runs on until it ends or times out. RHEL 5 has bash 3.2 and no timeout(1).
+#
+# File descriptors 3 and 4 are the connection's stdout and stderr, which the command and the reports write to.
+# Descriptor 5 is the pipe from `launch` to `supervise`: its write end in the first, and its read end in the second.
 . ./sessions.sh
 
-# lab matches on program output.
+# lab parses the output of programs, so it must not be translated.
 export LC_ALL=C
-# lab signals the process group to close a connection, but the shell must keep the work lock until the command ends.
+# lab signals the process group to close a connection, but this shell must last until the command ends: it holds the
+# lock that makes the next run wait for leftover commands (work-lock.ts).
 trap : TERM HUP
 exec 3>&1 4>&2
 
@@ -40,7 +44,8 @@ launch() {
 report_status() {
   announcement=
   while read -r word status && [ "$word" != status ]; do announcement=$word; done
-  kill -s KILL "$timer"
+  # This wakes up `supervise`.
+  kill -s KILL "$timer_pid"
   [ "$word" = status ] || return
   if [ -n "$announcement" ] && [ "$status" -gt 128 ]; then
     report signalled $((status - 128))
@@ -56,18 +61,22 @@ supervise() {
   read -r session
   case $session in '' | *[!0-9]*) report end; return ;; esac
   sleep "$1" 3>&- 4>&- 5>&- &
-  timer=$!
+  timer_pid=$!
+  # This sets boot_id and start_time, with which a later run can recognise the command.
   identify_session "$session"
-  report begin "$session" "$boot" "$started"
+  report begin "$session" "$boot_id" "$start_time"
   report_status <&5 &
-  reporter=$!
-  if ! wait $timer; then
-    wait $reporter
-  elif stop_session "$session" 5; then
-    wait $reporter
+  reporter_pid=$!
+  grace_seconds=5
+  if ! wait $timer_pid; then
+    # The reporter has killed the timer, so the command has ended in time.
+    wait $reporter_pid
+  elif stop_session "$session" $grace_seconds; then
+    wait $reporter_pid
     report timed-out
   else
-    kill -s KILL $reporter
+    # The command has timed out and cannot be killed, so no exit status will arrive.
+    kill -s KILL $reporter_pid
     report survived
   fi
   report end

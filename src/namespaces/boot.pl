@@ -1,11 +1,19 @@
 #!/usr/bin/perl
 # Usage: boot.pl MARKER HOSTNAME [FROM TO]…
-# Boots an "instance", which is a sandbox host or a container: assembles its root filesystem and starts systemd in it.
-# Runs in the instance's directory after gather-mounts.pl, which explains MARKER, FROM and TO.
-# A container also has these variables:
+# The second stage of booting an instance, after gather-mounts.pl: assembles its root filesystem and starts systemd.
+#   MARKER    unused, except that lab finds the process by this argument
+#   FROM TO   the same bind mounts as for gather-mounts.pl, which has already put each FROM at machine/files/TO
+# Runs in the instance's directory. A container also has these variables:
 #   IS_CONTAINER    always set
 #   MEMORY_KIB      its memory size
 #   PRE_BOOT_HOOK   optional: a command that receives the root directory as its last argument
+#
+# The user's computer (the "machine") runs a sandbox host, which runs containers. Both are booted the same way, and are
+# called "instances" here. For a container, the "machine" is its sandbox host. An instance's directory holds:
+#   host/root   its read-only root filesystem
+#   layers/N    further read-only layers
+#   changes     its writable layer
+#   machine     where gather-mounts.pl mounts `system` (host/root), `layers`, `dev` and `files` for boot.pl
 use strict;
 use warnings;
 require "./mounts.pl";

@@ -1,14 +1,18 @@
 #!/usr/bin/perl
 # Usage: gather-mounts.pl MARKER [FROM TO]… -- COMMAND…
-# Prepares to boot an "instance", which is a sandbox host or a container. Mounts everything that it needs from the
-# underlying machine (root filesystem, devices and individual files) under ./machine, then runs COMMAND.
-# Runs in the instance's directory, whose layout index.ts describes.
+# The first stage of booting an instance. Mounts everything that it needs from the machine under ./machine, then runs
+# COMMAND, which leads to boot.pl. This stage is separate because, when lab runs as root, COMMAND first drops root's
+# privileges, and could then no longer open root's directories or some devices.
 #   MARKER    unused, except that lab finds the process by this argument
-#   FROM TO   a path on the machine, and the corresponding path in the instance
-# The variable IS_CONTAINER is set for a container.
+#   FROM TO   a path on the machine, and the path at which the instance will see it
+# Runs in the instance's directory. The variable IS_CONTAINER is set for a container.
 #
-# When lab runs as root, this script keeps UID 0, because sandbox UIDs cannot open root's directories or some
-# devices.
+# The user's computer (the "machine") runs a sandbox host, which runs containers. Both are booted the same way, and are
+# called "instances" here. For a container, the "machine" is its sandbox host. An instance's directory holds:
+#   host/root   its read-only root filesystem
+#   layers/N    further read-only layers
+#   changes     its writable layer
+#   machine     where gather-mounts.pl mounts `system` (host/root), `layers`, `dev` and `files` for boot.pl
 use strict;
 use warnings;
 require "./mounts.pl";

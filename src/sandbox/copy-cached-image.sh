@@ -13,6 +13,9 @@ if is_image_intact "$image.new"; then
 fi
 
 rm -rf --one-file-system "$image.new"
-is_image_intact "$cached" || exec rm -rf --one-file-system "$cached"
+if ! is_image_intact "$cached"; then
+  rm -rf --one-file-system "$cached"
+  exit
+fi
 echo "${errors:-image checksum mismatch after copying}" >&2
 exit 1

@@ -5,14 +5,12 @@
 # filter, which stops at a marker line that this script appends once the program has exited.
 # If either stream exceeds LIMIT bytes, the script closes it, prints OVERFLOW_MESSAGE and exits with 1.
 #
-# File descriptors:
-#   3  the pipe to the stdout filter
-#   4  the outcome: the program's exit code, or the word `overflow`
-#   5  this script's own stdout
-#   6  a filter's stdin, which a background job would otherwise lose
+#   run_program ─ stdout ─ (descriptor 3) ─ filter_stream ─ (descriptor 5) ─▶ this script's stdout
+#               ├ stderr ────────────────── filter_stream ──────────────────▶ this script's stderr
+#               └ exit code ─ (descriptor 4) ─▶ $outcome, to which a filter may also write `overflow`
 limit=$1 overflow_message=$2 end_marker=end-of-the-program-$$
 shift 2
-marker_found=7
+marker_exit_code=7
 
 # Line buffering ensures that a hung program's last lines are not lost. RHEL 5 has no stdbuf(1).
 exec_line_buffered() {
@@ -27,23 +25,28 @@ copy_until_marker() {
     # shellcheck disable=SC3045 # dash and bash have -v.
     ulimit -v 262144
     # At the marker, print any unterminated output that precedes it on the same line, and quit.
-    exec_line_buffered sed -n -e "/$end_marker\$/{" -e "s/$end_marker\$//" -e '/./p' -e "q$marker_found" -e '}' -e p
+    exec_line_buffered sed -n -e "/$end_marker\$/{" -e "s/$end_marker\$//" -e '/./p' -e "q$marker_exit_code" -e '}' -e p
   )
-  [ $? = $marker_found ]
+  [ $? = $marker_exit_code ]
 }
 
 # Discards what the program's daemons print later, because a closed pipe would kill them.
 drain_in_background() {
+  # A background job's stdin would be /dev/null, so pass it on explicitly.
   exec 6<&0
   cat <&6 > /dev/null 2>&1 3>&- 4>&- 5>&- &
 }
 
-filter_stream() {
+copy_then_drain() {
   if copy_until_marker; then
     drain_in_background
   else
     echo overflow >&4
-  fi | exec_line_buffered head -c "$limit"
+  fi
+}
+
+filter_stream() {
+  copy_then_drain | exec_line_buffered head -c "$limit"
 }
 
 run_program() {

@@ -1,8 +1,13 @@
 #!/bin/sh
 # Usage: power.sh GUEST status|on|off|reset
-# Queries or sets a guest's power state on behalf of any emulated device. FAULTS/GUEST contains the injected fault
-# (see emulated-device.ts). With the `lies` fault, the guest is reported as off while GUEST.claims-off exists.
-# start-devices.sh handles `dead` and `locked`.
+# Queries or sets a guest's power state on behalf of any emulated fence device. To test how the cluster copes with a
+# broken device, `lab fault device` writes one of these faults to the file $FAULTS/GUEST:
+#   late        every request is delayed by 3 s
+#   slow        powering off takes 10 s
+#   stuck       `off` succeeds but does nothing
+#   stays-off   `on` succeeds but does nothing
+#   lies        `off` does nothing, but the guest is then reported as off, for as long as GUEST.claims-off exists
+# start-devices.sh handles the faults `dead` and `locked`.
 #
 # A device that cannot read the power state must never report "off", or the cluster would consider a running guest
 # fenced. Devices therefore report "off" only if this script prints `off`, and "on" otherwise. They must report
@@ -24,8 +29,8 @@ case $fault:$action in
   stuck:off | stays-off:on) exit ;;
   slow:off) sleep 10 ;;
 esac
-case $action:$state in
-  status:*) echo $state ;;
-  on:off) virsh --quiet start "$guest" ;;
-  off:on) virsh --quiet destroy "$guest" ;;
+case $action in
+  status) echo $state ;;
+  on) if [ $state = off ]; then virsh --quiet start "$guest"; fi ;;
+  off) if [ $state = on ]; then virsh --quiet destroy "$guest"; fi ;;
 esac

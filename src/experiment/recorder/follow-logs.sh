@@ -1,18 +1,26 @@
 #!/bin/sh
-# Streams the journal to stdout and the cluster stack's log files to stderr.
-#   $1: how many seconds of past journal entries to include
-#   remaining arguments: the journal command (journal-command.ts). If it selects units, the log files are skipped.
-#
-# Prints the host's time for each line on stdin. At EOF, prints the recent entries again because --follow may lag.
-# stdin also closes if lab is killed, so no process is left behind in the guest.
+# Usage: follow-logs.sh HISTORY_SECONDS JOURNAL_COMMAND…
+# Runs in a guest during a test, and streams its logs to lab until stdin closes, which also happens if lab is killed.
+# The journal, starting HISTORY_SECONDS ago, goes to stdout. The cluster stack's log files go to stderr, unless
+# JOURNAL_COMMAND (journal-command.ts) selects particular units.
+# For each line on stdin, the script prints the guest's current time. lab uses that to align the guests' clocks.
 #
 # Errors from journalctl and tail are discarded because stderr carries the log files, and no guest has all of them.
-since="-$(($1 + 10))s"
+# The margin covers the time that it took to connect.
+margin_seconds=10
+since="-$(($1 + margin_seconds))s"
 shift
-journal() { exec 2>/dev/null; exec "$@" --since="$since"; }
+
+# Replaces the current shell, so call it in the background or in a subshell.
+exec_journal() {
+  exec 2> /dev/null
+  exec "$@" --since="$since"
+}
+
+# Answer the first time query before any log output can delay it.
 read -r _
 date +%s.%N
-journal "$@" --follow --no-tail &
+exec_journal "$@" --follow --no-tail &
 journal_pid=$!
 tail_pid=
 case " $*" in
@@ -22,7 +30,10 @@ case " $*" in
     tail_pid=$!
     ;;
 esac
+
 while read -r _; do date +%s.%N; done
+
 kill "$journal_pid" ${tail_pid:+"$tail_pid"}
-(journal "$@")
+# --follow may have lagged behind, so print the recent entries again.
+(exec_journal "$@")
 exit 0

@@ -2,8 +2,10 @@
 # Usage: adapt-image.pl ROOT LAYER MANIFEST UNITS [PATH OWNER CONDITION]…
 # Turns ROOT, the unpacked root filesystem of a container image, into one that a guest can boot. Copies the files in
 # the directory LAYER over it, and disables the systemd units that match the pattern UNITS.
-# Each listed PATH in LAYER is optional. It is copied, with OWNER, only if the image has the file CONDITION.
-# Writes the file MANIFEST: the distribution on the first line, followed by the image's programs and units.
+# Each listed PATH in LAYER is optional. It is copied, and given to the user OWNER, only if the image has that user and
+# the file CONDITION, but does not have PATH yet.
+# Writes the file MANIFEST: the distribution on the first line, followed by the image's programs and units. The systemd
+# manager is not in a bin directory, and is listed as `systemd(1)`.
 use strict;
 use warnings;
 
@@ -98,6 +100,6 @@ for my $path (sort keys %text) {
   chown @{ $owner{$path} }, $path or die "$path: $!\n";
 }
 
-# The unit is named ssh on Debian and sshd elsewhere.
+# LAYER has installed lab's own sshd.service. Debian names its unit ssh.service, so make that an alias for lab's.
 remove_if_present("/etc/systemd/system/ssh.service");
 symlink "sshd.service", "/etc/systemd/system/ssh.service" or die "ssh.service: $!\n";

@@ -3,7 +3,8 @@
 
 # Usage: print_tls_option NAME
 # Prints the option that disables TLS verification if the image's registry is on loopback, as Docker does.
-# registries.conf(5) applies to all other registries.
+# registries.conf(5) applies to all other registries. The option has no leading dashes, because `skopeo copy` needs a
+# prefix there.
 print_tls_option() {
   if printf %s "$1" | grep -Eq '^docker://(localhost|127(\.[0-9]+){3}|\[::1\])(:[0-9]+)?/'; then
     echo tls-verify=false

@@ -1,8 +1,10 @@
 #!/bin/sh
 # Usage: create-ssh-key.sh DIRECTORY
-# Creates an SSH key and client configuration unless they already exist.
+# Creates the ~/.ssh directory with which a lab's sandbox hosts log in to each other, unless it already exists. They all
+# share one key pair, which serves as both their login key and their host key.
 set -e
-[ ! -e "$1/known_hosts" ] || exit 0
+# This file is written last, so a directory without it is left over from an interrupted run.
+if [ -e "$1/known_hosts" ]; then exit 0; fi
 rm -rf "$1"
 mkdir -m 700 "$1"
 cd "$1"

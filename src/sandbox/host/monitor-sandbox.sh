@@ -1,8 +1,15 @@
 #!/bin/sh
 # Usage: monitor-sandbox.sh PID
-# Monitors the sandbox host with this PID from within its directory and cgroup. Kills it on SIGTERM, which its
-# systemd would ignore. Records the exit reason and the machine's boot ID for `lab status` (exit-reason.ts).
-# When lab stops the sandbox, kill_sandbox kills this script too.
+# Records why a sandbox has stopped, for `lab status` (exit-reason.ts). Also kills the sandbox on SIGTERM, which the
+# sandbox's own systemd would ignore. PID is the sandbox's launcher, the parent of both that systemd and this script.
+# Runs in the sandbox's directory, and writes a status and the machine's boot ID to the file `fate` there:
+#   running    it is still running, unless the machine has crashed
+#   shutdown   the user's machine was shutting down
+#   logout     the user's last login session ended
+#   stopped    this script received SIGTERM
+#   memory     it ran out of memory
+#   killed     it exited for any other reason
+# When lab itself stops the sandbox, it kills this script too.
 sandbox_pid=$1
 boot_id=$(cat /proc/sys/kernel/random/boot_id)
 cgroup_v2=$(sed -n 's/^0:://p' "/proc/$sandbox_pid/cgroup")
@@ -20,16 +27,15 @@ has_oom_kill() {
 }
 
 # Usage: is_systemd_stopping [--user]
-# Errors are suppressed because the machine may not have systemd.
+# Asks the systemd of the user's machine, not the sandbox's. Errors are suppressed because there may be none.
 is_systemd_stopping() {
   [ "$(timeout 1 systemctl "$@" is-system-running 2> /dev/null)" = stopping ]
 }
 
 record_status running
 reason=killed
-# The monitored process has two children: systemd and this script.
 trap 'reason=stopped; kill -KILL "$sandbox_pid" $(pgrep -x -P "$sandbox_pid" systemd)' TERM
-# tail(1) exits when the sandbox host does.
+# tail(1) exits when the sandbox does. It runs in the background so that the trap can fire, and dies with this script.
 setpriv --pdeathsig KILL tail --pid="$sandbox_pid" -f /dev/null &
 wait
 

@@ -7,5 +7,5 @@ log=$1 unit=$2 description=$3
 shift 3
 exec < /dev/null > "$log" 2>&1
 exec_in_scope "$unit" "$description" "$@"
-# This machine does not run systemd.
+# exec_in_scope returns only if the machine has no systemd. In that case, run COMMAND directly.
 exec "$@"

@@ -1,7 +1,8 @@
 #!/usr/bin/perl
 # Usage: share-directory.pl DIRECTORY ro|rw SANDBOX_PID TARGET [FIRST_ID COUNT]
-# Mounts a directory from the machine at TARGET on the running sandbox host whose systemd has SANDBOX_PID. Root also
-# passes the range of user IDs that the sandbox occupies. Run this in a new mount namespace.
+# Mounts a directory from the user's machine at TARGET in the running sandbox, whose systemd has SANDBOX_PID.
+# If lab runs as root, the sandbox occupies COUNT of the machine's user IDs, and FIRST_ID is the sandbox's own UID 0.
+# Run this in a new mount namespace.
 use strict;
 use warnings;
 require "../../steps/mounts/detached-mounts.pl";
@@ -22,18 +23,24 @@ sub with_new_namespaces {
   return $result // die $@;
 }
 
+# Returns whether an ID belongs to one of the sandbox's users other than its UID 0.
+sub is_unprivileged_sandbox_id {
+  my ($id) = @_;
+  return $id > $first_id && $id < $first_id + $id_count;
+}
+
 # Returns the directory's UID or GID. If a guest has chowned it to a sandbox user, the original owner is inferred from
 # the nearest ancestor.
 sub find_owner {
   my ($stat_index) = @_;
   for (my $path = $directory; $path ne ""; $path =~ s{/[^/]*$}{}) {
     my $id = (stat $path)[$stat_index];
-    return $id if $id <= $first_id || $id >= $first_id + $id_count;
+    return $id if !is_unprivileged_sandbox_id($id);
   }
   return (stat "/")[$stat_index];
 }
 
-# The IDs used by root's sandboxes mean nothing on the machine, so map the directory's owner to the sandbox's root.
+# The sandbox's IDs have no access to the user's files, so make the directory's owner appear as the sandbox's UID 0.
 # Returns the process's user namespace, which holds the mapping.
 sub map_owner_to_root {
   my ($pid) = @_;
@@ -41,7 +48,10 @@ sub map_owner_to_root {
   my ($first_other_id, $other_count) = ($first_id + 1, $id_count - 1);
   for my $name (keys %owners) {
     open my $map, ">", "/proc/$pid/$name" or die "$name: $!\n";
-    syswrite $map, "$owners{$name} $first_id 1\n$first_other_id $first_other_id $other_count" or die "$name: $!\n";
+    # The columns are the ID on disk, the ID that it appears as, and the number of IDs.
+    my $owner_line = "$owners{$name} $first_id 1";
+    my $others_line = "$first_other_id $first_other_id $other_count";
+    syswrite $map, "$owner_line\n$others_line" or die "$name: $!\n";
   }
   return open_namespace($pid, "user");
 }
@@ -58,7 +68,7 @@ if ($first_id && !set_mount_attributes($tree, $MOUNT_ATTR_IDMAP, with_new_namesp
 }
 attach_mounts($tree, $directory);
 
-# Root in a guest could remount this read-write. To prevent that, pass it through another user namespace: Linux
+# A guest's root user could remount this read-write. To prevent that, pass it through another user namespace: Linux
 # locks the attributes of inherited mounts (mount_namespaces(7)), and every copy keeps the lock.
 enter_namespace(with_new_namespaces(sub { open_namespace(shift, "mnt") }));
 my $locked_tree = clone_mounts($directory);

@@ -2,8 +2,10 @@
 # lab runs the user's resource script against a copy of the CIB (Pacemaker's configuration) instead of the live
 # cluster. For that, run-on-cib-copy.sh mounts this wrapper over pcs, crm, systemctl and other programs. $0 identifies
 # the program, and the real one is in $work.
+# While the user's script runs, LAB_LINE holds its current line number. The file in BASH_ENV keeps that up to date.
 work=/run/lab-resources
 program=${0##*/}
+# This defines lab_log. lab's build inlines the file.
 . ./script-log.sh
 
 # Prints the non-option arguments, each followed by a space.
@@ -44,6 +46,7 @@ controls_cluster_daemon() {
 # Succeeds if the command sets up or starts the cluster, which lab has already done.
 is_cluster_setup() {
   case "$program $operands" in
+    # Exceptions: cib, cib-push, verify, and `node add-remote` or `add-guest` only concern the CIB.
     'pcs cluster cib'* | 'pcs cluster verify '* | 'pcs cluster node add-'*) return 1 ;;
     'pcs cluster '* | 'pcs host '* | 'pcs pcsd '* | 'pcs client '* | 'crm cluster '*) return 0 ;;
     'passwd hacluster ' | 'chpasswd ') return 0 ;;
@@ -61,7 +64,8 @@ acts_on_running_resource() {
   esac
 }
 
-# Calls this wrapper again, logs the result, and exits with the same code.
+# Calls this wrapper again without LAB_LINE, so that it does not log twice. Then
+# logs the result, and exits with the same code.
 run_and_log() {
   errors=$(mktemp "$work/errors.XXXXXX")
   LAB_LINE='' BASH_ENV='' "$0" "$@" 2> "$errors"

@@ -1,11 +1,11 @@
 #!/bin/sh
 # Usage: connect-nics.sh GUEST
 # Connects a container to its domain's bridges once unshare(1) has created the network namespace. systemd sets
-# MAINPID.
+# MAINPID. Each container has a libvirt domain, whose QEMU runs no OS, so that it can be fenced like a VM.
 # shellcheck disable=SC3013 # dash and bash have -ef.
 while [ "/proc/$MAINPID/ns/net" -ef /proc/self/ns/net ]; do sleep 0.03; done
 n=0
-# Print the MAC address, bridge and host-side name of each NIC in the libvirt domain XML, one per line.
+# Print the MAC address, bridge and host-side name of each NIC in the libvirt domain XML: three lines per NIC.
 sed -n "/<interface /,/<.interface>/{
   s/.*<mac address='\(.*\)'.*/\1/p
   s/.*<source .*bridge='\([^']*\)'.*/\1/p

@@ -1,16 +1,21 @@
 #!/bin/sh
-# Usage: resume-guests.sh SNAPSHOTS NAME GUESTS DISK…
-# Resumes the guests after save.sh failed or was killed.
-. ./finish-save.sh
+# Usage: resume-guests.sh SNAPSHOTS_ROOT NAME GUESTS DISK…
+# Resumes KVM guests from their saved memory after the save of snapshot NAME has failed or was killed.
+# SNAPSHOTS_ROOT is the directory that holds the snapshots, GUESTS is a space-separated list, and each DISK is a path.
+. ./save-helpers.sh
+select_snapshot "$1" "$2" "$3"
 shift 3
 
 # If a guest has been started since, the saved memory is stale, and restoring it would corrupt the filesystems.
-files=$(list_unrestored) || exit 1
-for memory in $files; do
+memory_files=$(list_unrestored_memory_files) || exit 1
+for memory_file in $memory_files; do
   for disk; do
     [ -e "$disk" ] || continue
-    modified=$(find -H "$disk" -newer "$memory") || exit 1
-    [ -z "$modified" ] || { echo "$disk has been modified since $memory was saved" >&2; exit 1; }
+    modified_disk=$(find -H "$disk" -newer "$memory_file") || exit 1
+    if [ -n "$modified_disk" ]; then
+      echo "$disk has been modified since $memory_file was saved" >&2
+      exit 1
+    fi
   done
 done
-restore_memory && finish_save || exit 1
+restore_memory && resume_and_clean_up || exit 1
