@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 # Usage: boot.pl MARKER HOSTNAME [FROM TO]…
 # The second stage of booting an instance, after gather-mounts.pl: assembles its root filesystem and starts systemd.
+# If that filesystem is empty, as in lab's preflight check, it prints `ready` instead.
 #   MARKER    unused, except that lab finds the process by this argument
 #   FROM TO   the same bind mounts as for gather-mounts.pl, which has already put each FROM at machine/files/TO
 # Runs in the instance's directory. A container also has these variables:
@@ -8,12 +9,13 @@
 #   MEMORY_KIB      its memory size
 #   PRE_BOOT_HOOK   optional: a command that receives the root directory as its last argument
 #
-# The user's computer (the "machine") runs a sandbox host, which runs containers. Both are booted the same way, and are
-# called "instances" here. For a container, the "machine" is its sandbox host. An instance's directory holds:
-#   host/root   its read-only root filesystem
+# An "instance" is either a sandbox host, which runs on the user's computer, or a container, which runs on a sandbox
+# host. Both boot the same way. The "machine" is whichever system the instance runs on. An instance's directory holds:
+#   host/root   the base image: its read-only root filesystem
 #   layers/N    further read-only layers
 #   changes     its writable layer
-#   machine     where gather-mounts.pl mounts `system` (host/root), `layers`, `dev` and `files` for boot.pl
+#   machine/    the staging area, which gather-mounts.pl fills from the machine for boot.pl: `system` (the base image),
+#               `layers`, `dev` and `files`
 use strict;
 use warnings;
 require "./mounts.pl";
@@ -115,8 +117,8 @@ mount("devpts", "dev/pts", "devpts", "newinstance,ptmxmode=0666,mode=620,gid=5")
 mount("tmpfs", "dev/shm", "tmpfs", "mode=1777$size_option");
 symlink("pts/ptmx", "dev/ptmx") && symlink("/proc/self/fd", "dev/fd") or die "ln: $!\n";
 
-# Pivot into this directory and detach the machine's filesystem. Do not run programs or load modules from here on,
-# because they would come from the instance.
+# Close the user's open files and keyring, pivot into this directory, and detach the machine's filesystem. Do not run
+# programs or load modules from here on, because they would come from the instance.
 drop_session_state();
 system_call("pivot_root", ".", ".") == 0 or die "pivot_root: $!\n";
 unmount_lazily(".");

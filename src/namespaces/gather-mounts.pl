@@ -7,12 +7,13 @@
 #   FROM TO   a path on the machine, and the path at which the instance will see it
 # Runs in the instance's directory. The variable IS_CONTAINER is set for a container.
 #
-# The user's computer (the "machine") runs a sandbox host, which runs containers. Both are booted the same way, and are
-# called "instances" here. For a container, the "machine" is its sandbox host. An instance's directory holds:
-#   host/root   its read-only root filesystem
+# An "instance" is either a sandbox host, which runs on the user's computer, or a container, which runs on a sandbox
+# host. Both boot the same way. The "machine" is whichever system the instance runs on. An instance's directory holds:
+#   host/root   the base image: its read-only root filesystem
 #   layers/N    further read-only layers
 #   changes     its writable layer
-#   machine     where gather-mounts.pl mounts `system` (host/root), `layers`, `dev` and `files` for boot.pl
+#   machine/    the staging area, which gather-mounts.pl fills from the machine for boot.pl: `system` (the base image),
+#               `layers`, `dev` and `files`
 use strict;
 use warnings;
 require "./mounts.pl";

@@ -8,13 +8,13 @@ import type { FenceTestSummary } from '../../src/experiment/fence-tests/run-fenc
 
 const hostArgs = ['--host', 'simulated:world'];
 
-describe('a fenced guest rejoins the cluster', { timeout: 60_000 }, () => {
+describe('a fenced guest rejoins the cluster', () => {
   let cwd = '';
   beforeAll(async () => {
     cwd = mkdtempSync(join(tmpdir(), 'lab-cli-'));
     await copyRunningLab(cwd);
     return () => rmSync(cwd, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   async function expectFrederickFenced(options: string): Promise<void> {
     const run = await runLab(['fence-test', ...options.split(' '), '--yes', ...hostArgs], { cwd });
@@ -104,7 +104,7 @@ test('an unhealthy cluster is not tested', async () => {
   const run = await runLab(['fence-test', '--real', 'frederick', '--yes', ...hostArgs], { cwd });
   expect(run).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('cannot run the fence test until the lab matches lab.yaml'),
+    stderr: expect.stringContaining('cannot run the fence test until lolcats matches lab.yaml'),
   });
   expect(run.stdout).not.toContain('Report:');
 });

@@ -76,6 +76,7 @@ test('lab up --without and its dry run both refuse to leave a minority of the no
 
 test('the hint for an unapplied subnet includes the restart that it requires', async () => {
   const cwd = await createRunningLabCopy();
+  await run(cwd, 'down');
   writeFileSync(join(cwd, 'lab.yaml'), 'guests: [molly, frederick]\nnetwork: { subnet: 10.1.2.0/24 }\n');
 
   const { stderr } = await run(cwd, 'up --without molly');

@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 # Usage: read-syslog.pl FILE [--lines=N] [--since=-SECONDSs] [--unit=PATTERN]… [--follow [--no-tail]]
 # Prints a syslog file like `journalctl --output=short-unix`, for systems without a journal. PATTERN selects programs,
-# and may contain `*`. Must run on Perl 5.8.
+# and may contain `*`. --no-tail is ignored, and --lines cannot be combined with --follow. Must run on Perl 5.8.
 use strict;
 use warnings;
 use Getopt::Long;

@@ -9,7 +9,7 @@ http.server.ThreadingHTTPServer = ssl.SSLContext = Mock()
 bmc = runpy.run_path("${fencingScriptsPath}/redfish/bmc.py")
 handler = object.__new__(bmc["Handler"])
 handler.path, handler.headers = bmc["system"], {"Authorization": "Basic " + bmc["password"]}
-handler.answer = lambda code, body: print(body["PowerState"])
+handler.respond = lambda code, body: print(body["PowerState"])
 handler.do_GET()`;
 
 describe('redfish reports "off" only if libvirt does', () => {
