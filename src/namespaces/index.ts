@@ -5,8 +5,8 @@ import gatherSource from './gather-mounts.pl';
 import runWithCleanEnvScript from './run-with-clean-env.pl';
 
 /*
- * Boots an OS from a directory in new namespaces (namespaces(7)) by running gather-mounts.pl and then boot.pl. This is how
- * both sandbox hosts and the containers inside them are started. In this folder, "instance" means either of the
+ * Boots an OS from a directory in new namespaces (namespaces(7)) by running gather-mounts.pl and then boot.pl. This
+ * is how both sandbox hosts and the containers inside them are started. In this folder, "instance" means either of the
  * two, and "machine" is whatever the instance runs on. An instance's directory contains:
  * - host/root: the read-only root filesystem, shared between instances
  * - layers: symlinks to additional read-only layers

@@ -57,7 +57,7 @@ describe.each([
   });
 });
 
-test('an invalid lab.yaml is still an error if no lab was created from it, and no simulated host is created', async () => {
+test('an invalid lab.yaml is still an error if no lab was created from it, and creates no host', async () => {
   const cwd = createProject();
   append('pakages: []')(cwd);
 

@@ -15,7 +15,7 @@ export async function buildEnableLingerHint(host: HostReader, { login }: Sandbox
 }
 
 /**
- * Builds a warning and hint about how logging out affects the sandbox when lingering is disabled (keep-session-open.sh).
+ * Builds a warning and hint about how logging out affects the sandbox without lingering (keep-session-open.sh).
  * @param host - the machine that runs the sandbox
  * @returns undefined if no warning is needed
  */

@@ -35,8 +35,8 @@ interface StartOptions {
  * @param host - the hostname
  * @param binds - FROM and TO pairs for gather-mounts.pl
  * @param inNamespace - wraps a command to run in the sandbox's user namespace
- * @param isRoot - whether root is starting the sandbox. If so, gather-mounts.pl runs outside the user namespace because it
- *   needs root's privileges.
+ * @param isRoot - whether root is starting the sandbox. If so, gather-mounts.pl runs outside the user namespace
+ *   because it needs root's privileges.
  */
 export function bootSandboxArgv(
   directory: string,
