@@ -1,6 +1,6 @@
 import type { Lab } from '../../config/lab.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
-import type { Change, CommandChange } from '../../model/change.ts';
+import { $, type Change, type CommandChange } from '../../model/change.ts';
 import { RefusedError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HostReaders, Task } from '../../model/step.ts';
@@ -69,11 +69,16 @@ const fencingPathPattern = /\/(fence_virt|lab-(fence|ipmi|pdu|redfish|virsh)-)/;
 const withoutRoutineApproval = (change: Change): Change =>
   change.is === 'command' && change.destroys === change.argv.at(-1) ? { ...change, destroys: undefined } : change;
 
-/** Stops and removes the lab's fence services that an edit to lab.yaml has replaced. */
+/**
+ * Stops and removes the lab's fence services that an edit to lab.yaml has replaced. Emulated devices share their
+ * addresses, and release them when they stop, so the remaining services are then restarted.
+ */
 export function ensureFormerFencingServicesRemoved(lab: Lab, services: readonly FencingService[]): Task {
   const current = services.flatMap(({ files, unitFile }) => [unitFile, ...files.map(({ path }) => path)]);
   const isFormer = (path: string) => fencingPathPattern.test(path) && !current.includes(path);
-  return task({ title: 'Remove fence daemons that are no longer used' }, async ({ host }) =>
-    (await planManagedServicesRemoval(host, lab.name, isFormer)).map(withoutRoutineApproval),
-  );
+  return task({ title: 'Remove fence daemons that are no longer used' }, async ({ host }) => {
+    const removals = await planManagedServicesRemoval(host, lab.name, isFormer);
+    if (removals.length === 0) return [];
+    return [...removals.map(withoutRoutineApproval), ...services.map(({ unit }) => $`systemctl restart ${unit}`)];
+  });
 }

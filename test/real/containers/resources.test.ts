@@ -150,7 +150,7 @@ test('a dry run reports errors in the commands', async () => {
   await upWithResources('');
   writeProjectFile('own', 'pcs resource create web Nonesuch');
 
-  expect(await expectExit(1, 'up', '--dry-run')).toMatch(/Unable to find agent 'Nonesuch'[^]*the run would fail/);
+  expect(await expectExit(1, 'up', '--dry-run')).toMatch(/the run would fail[^]*Unable to find agent 'Nonesuch'/);
 });
 
 test('commands that fail, remove fencing or generate an external fence device change nothing', async () => {
