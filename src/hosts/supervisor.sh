@@ -1,6 +1,7 @@
 #!/bin/sh
 # Usage: lab_token=TOKEN; INPUT | launch COMMAND… 2>&1 | supervise SECONDS
-# Functions that run a command on the target and report how it ended. command-shell.ts sends them to a shell.
+# Functions that run a command and report how it ended. command-shell.ts sends them to a shell on a host or guest.
+# `launch` starts the command, `supervise` enforces the timeout, and `report_status` waits for the command to end.
 # A report is a line that starts with TOKEN, written to both stdout and stderr:
 #
 #   begin SESSION BOOT_ID START_TIME   The command starts once INPUT has sent an empty line.
@@ -12,12 +13,14 @@
 #
 # File descriptors 3 and 4 are the connection's stdout and stderr, which the command and the reports write to.
 # Descriptor 5 is the pipe from `launch` to `supervise`: its write end in the first, and its read end in the second.
+# sessions.sh defines identify_session and stop_session, which succeeds if it has ended all of a session's processes.
 . ./sessions.sh
 
 # lab parses the output of programs, so it must not be translated.
 export LC_ALL=C
 # lab signals the process group to close a connection, but this shell must last until the command ends: it holds the
-# lock that makes the next run wait for leftover commands (work-lock.ts).
+# lock that makes the next run wait for leftover commands (work-lock.ts). An empty handler is used because the
+# command would inherit an ignored signal.
 trap : TERM HUP
 exec 3>&1 4>&2
 

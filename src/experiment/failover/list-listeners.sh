@@ -1,7 +1,7 @@
 #!/bin/sh
 # Prints a line for each listening TCP or UDP socket: PROTOCOL ADDRESS:PORT PROGRAM RESOURCE CGROUPS.
-# RESOURCE is the resource whose agent started the process, or `-` if unknown. It comes from the process's
-# environment, which servers such as nginx overwrite.
+# RESOURCE is the Pacemaker resource whose agent started the process, without a clone's suffix, or `-` if unknown.
+# It comes from the process's environment, which servers such as nginx overwrite.
 sockets=$(ss -Hltunp) || exit
 echo "$sockets" | while read -r protocol _ _ _ local _ users; do
   pid=${users##*pid=}

@@ -2,11 +2,11 @@
 # Usage: save.sh SNAPSHOTS_ROOT NAME GUESTS DISK…
 # Saves the memory and disks of KVM guests as the snapshot NAME, in the directory SNAPSHOTS_ROOT, and resumes them.
 # GUESTS is the space-separated list of running guests, and each DISK is a path.
-# Exits with 1 if the save fails. If the guests cannot be resumed, exits with 3 if the snapshot is complete, or else 2.
+# Exit codes: 1 if the save failed, 2 if the guests were not resumed either, and 3 if only resuming them failed.
 . ../../../steps/trees/sync-tree.sh
 . ../begin-save.sh
 . ./save-helpers.sh
-# This sets `guests`, the directory `snapshot`, and `staging`, where the snapshot is written first.
+# This sets `guests`, `snapshots_root`, the directory `snapshot`, and `staging`, where the snapshot is written first.
 select_snapshot "$1" "$2" "$3"
 begin_save "$1" "$2" || exit 1
 shift 3

@@ -6,4 +6,5 @@ trap '' HUP INT TERM
 
 # Usage: virsh_each ARGUMENT…
 # Runs a virsh command in parallel for each name on stdin. {} is replaced with the name.
+# -k 0 disables keepalive messages, so that virsh waits for a libvirtd that is too busy to answer them.
 virsh_each() { xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q "$@"; }

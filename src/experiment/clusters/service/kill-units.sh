@@ -1,8 +1,9 @@
 #!/bin/sh
 # Usage: kill-units.sh UNIT…
-# Kills all processes in these units at once. Fails if there are none or if any survives.
+# Simulates a crash by killing all processes in these systemd units at once. Fails if there are none or if any survives.
 
-# Prints the units' PIDs. grep ignores missing files, because a process may exit during the scan.
+# Prints the PIDs whose /proc/PID/cgroup names a unit's cgroup or one below it. sed escapes the name for the regular
+# expression. grep ignores missing files, because a process may exit during the scan.
 list_pids() {
   for unit; do
     cgroup=$(systemctl show --property ControlGroup --value "$unit") || exit
@@ -20,6 +21,7 @@ done
 # shellcheck disable=SC2086
 kill -KILL $pids
 for pid in $pids; do
+  # tail exits once the process is gone.
   timeout 30 tail --pid "$pid" --sleep-interval 0.1 --follow /dev/null ||
     { echo "process $pid is still running" >&2; exit 1; }
 done
