@@ -22,7 +22,7 @@ test('the landing gate runs npm test before installing packages, and names the s
 
   const releaseSuites = suites.filter(({ gate }) => gate === 'release').map(({ name }) => name);
   expect(exitCode).toBe(0);
-  expect(readCalls()).toMatch(/^npm ci\nnpm test .*\napt-get [^]*npm run check\n[^]*--project xen-cluster /);
+  expect(readCalls()).toMatch(/^npm ci\nnpm test .*\napt-get [^]*npm run check\n[^]*--project quick-start /);
   expect(stdout).toContain(`Suites not run: ${releaseSuites.join(' ')}\n`);
   expect(stdout).toMatch(/\n[1-9]\d* passed, 0 failed$/);
 });
