@@ -32,7 +32,7 @@ export const corosyncCmapctl: ProgramHandler = ({ world, machine, args }) => {
 };
 
 /**
- * corosync-cfgtool(8) -R: all members reload corosync.conf. This updates the nodes, two_node and wait_for_all, but
+ * corosync-cfgtool(8) -R: all members reload corosync.conf. This updates the nodes and the quorum settings, but
  * not whether wait_for_all is satisfied (corosync pull requests 521 and 542). The reload is refused if it would
  * drop a running member or change its ID, since that would cut the member off.
  */
@@ -53,8 +53,8 @@ export const corosyncCfgtool: ProgramHandler = ({ world, machine, args, midway }
   // Update one member at a time, so that killing the command leaves their configurations inconsistent.
   for (const [n, member] of members.entries()) {
     const service = member.state.services.corosync;
-    const { nodes = [], twoNode = false, waitForAll = false } = configs[n] ?? {};
-    if (service?.ring) service.ring = { ...service.ring, nodes, twoNode, waitForAll };
+    const { nodes = [], twoNode = false, autoTieBreaker = false, waitForAll = false } = configs[n] ?? {};
+    if (service?.ring) service.ring = { ...service.ring, nodes, twoNode, autoTieBreaker, waitForAll };
     if (n === 0 && members.length > 1) {
       world.save();
       midway();

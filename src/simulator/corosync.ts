@@ -26,7 +26,7 @@ export function startCorosync(_world: SimulatedWorld, machine: SimulatedMachine)
 }
 
 /** Parses the corosync.conf(5) settings that affect membership and quorum. */
-export function parseCorosyncConf(text: string): Pick<CorosyncState, 'cluster' | 'twoNode' | 'waitForAll' | 'nodes'> {
+export function parseCorosyncConf(text: string): Omit<CorosyncState, 'key' | 'id' | 'seenAll'> {
   const value = (block: string, key: string) => new RegExp(`^\\s*${key}:\\s*(\\S+)`, 'm').exec(block)?.[1];
   const nodes = [...text.matchAll(/^\s*node\s*\{([^}]*)\}/gm)].map(([, block = '']) => ({
     id: Number(value(block, 'nodeid')),
@@ -35,7 +35,8 @@ export function parseCorosyncConf(text: string): Pick<CorosyncState, 'cluster' |
   }));
   const twoNode = value(text, 'two_node') === '1';
   const waitForAll = (value(text, 'wait_for_all') ?? (twoNode ? '1' : '0')) === '1';
-  return { cluster: value(text, 'cluster_name') ?? '', twoNode, waitForAll, nodes };
+  const autoTieBreaker = value(text, 'auto_tie_breaker') === '1';
+  return { cluster: value(text, 'cluster_name') ?? '', twoNode, autoTieBreaker, waitForAll, nodes };
 }
 
 /** Returns the state of this machine's corosync, if it is running. */
@@ -65,13 +66,20 @@ export function listCorosyncMembers(world: SimulatedWorld, machine: SimulatedMac
     .sort((a, b) => (getCorosyncState(a)?.id ?? 0) - (getCorosyncState(b)?.id ?? 0));
 }
 
-/** With two_node, one node is enough. With wait_for_all, all nodes must first have been up at the same time. */
+/**
+ * With two_node, one node is enough. With auto_tie_breaker, half of the nodes keep quorum if they include the lowest
+ * node ID. With wait_for_all, all nodes must first have been up at the same time.
+ */
 export function hasCorosyncQuorum(world: SimulatedWorld, machine: SimulatedMachine): boolean {
   const ring = getCorosyncState(machine);
   if (!ring) return false;
-  const members = listCorosyncMembers(world, machine).length;
-  const hasEnoughVotes = ring.twoNode ? members > 0 : members > ring.nodes.length / 2;
-  return hasEnoughVotes && (!ring.waitForAll || ring.seenAll || members === ring.nodes.length);
+  const members = listCorosyncMembers(world, machine);
+  const lowestId = Math.min(...ring.nodes.map(({ id }) => id));
+  const winsTie =
+    ring.autoTieBreaker && ring.seenAll && members.some((member) => getCorosyncState(member)?.id === lowestId);
+  const half = ring.nodes.length / 2;
+  const hasEnoughVotes = members.length > half || (members.length === half && (ring.twoNode || winsTie));
+  return hasEnoughVotes && (!ring.waitForAll || ring.seenAll || members.length === ring.nodes.length);
 }
 
 /** Sets `seenAll` on every node whose entire cluster is running. */

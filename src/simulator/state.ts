@@ -152,6 +152,7 @@ export interface CorosyncState {
   /** Digest of the authkey. */
   readonly key: string;
   readonly twoNode: boolean;
+  readonly autoTieBreaker: boolean;
   readonly waitForAll: boolean;
   /** This node's ID. */
   readonly id: number;

@@ -2,8 +2,9 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import fc from 'fast-check';
 import type { CliResult } from '../cli/process.ts';
-import { buildLabConfig } from '../rules/lab-files.ts';
+import { buildLabConfig, type LabConfig } from '../rules/lab-files.ts';
 import { labEdits } from './edits.ts';
+import { listNodes } from './model.ts';
 import type { Environment, Kill, Platform } from './platform.ts';
 
 const program = resolve('lab');
@@ -35,8 +36,19 @@ async function readInventory(environment: Environment): Promise<readonly string[
   return lines.filter((line) => !ignoredUnits.test(line)).sort();
 }
 
-/** These keys select another lab, or refer to servers and networks that the tests do not have. */
-const excludedKeys = /^(name|host|directory|hosts|mirror|proxy|clients\.write)\b|\.(oci|lan|internet|dns|gateway)$/;
+/** These keys select another lab, or their samples refer to servers, networks and programs that the tests lack. */
+const excludedKeys =
+  /^(name|host|directory|hosts|mirror|proxy|clients\.write|cluster\.health)\b|\.(oci|lan|internet|dns|gateway)$/;
+
+/** Replaces Pacemaker with a service that every guest has. */
+export const selfManagedService = { cluster: { stack: 'none', health: 'health.sh', units: ['systemd-journald'] } };
+
+function canRun(config: LabConfig): boolean {
+  const uses = (key: string) => JSON.stringify(config).includes(`"${key}"`);
+  // The virtual IP belongs to the default subnet.
+  if (uses('subnet') && uses('resources')) return false;
+  return !uses('health') || listNodes(config).includes('molly');
+}
 
 /** Containers in a local sandbox. */
 export const containerPlatform: Platform = {
@@ -46,9 +58,10 @@ export const containerPlatform: Platform = {
     ...labEdits.filter((edit) => !Object.keys(edit).some((key) => excludedKeys.test(key))),
     { 'clients.read': 'greeter' },
     { 'cluster.resources': undefined },
+    { 'cluster.bootstrap': ['true'], 'cluster.rejoin': ['true'], 'cluster.health': 'health.sh' },
+    selfManagedService,
   ],
-  // The virtual IP belongs to the default subnet.
-  canRun: (config) => !(/"subnet"/.test(JSON.stringify(config)) && /"resources"/.test(JSON.stringify(config))),
+  canRun,
   hasSandbox: true,
   faults: ['power', 'pause', 'cut', 'standby', 'stop-cluster'],
   kills: fc

@@ -1,7 +1,7 @@
 import type { Status } from '../../src/index.ts';
 import { expectMarkersIntact } from './markers.ts';
 import type { LabModel } from './model.ts';
-import { describeFailure, parseStepRecords } from './output.ts';
+import { describeFailure, findSuggestedCommand, parseStepRecords } from './output.ts';
 import { runAndFollowHints } from './run-command.ts';
 import type { LabShell } from './shell.ts';
 
@@ -27,11 +27,18 @@ async function converge(shell: LabShell, model: LabModel): Promise<void> {
   if (changed.length > 0) shell.fail(`a second lab up still changed ${changed.join(', ')}`);
 }
 
-/** Has the cluster fence a node. Without a cluster, only tests the fence daemon. */
-export async function expectFencingWorks(shell: LabShell): Promise<void> {
-  const { guests } = JSON.parse((await shell.read(['status', '--json'])).stdout) as Status;
+/** Has the cluster fence a node, or the one that lab suggests instead. Without one, only tests the fence daemon. */
+export async function expectFencingWorks(shell: LabShell, model: LabModel): Promise<void> {
+  const { guests, leaders } = JSON.parse((await shell.read(['status', '--json'])).stdout) as Status;
   const [victim, ...others] = guests.filter(({ node }) => node === 'online');
-  await mustRun(shell, ['fence-test', ...(victim && others.length > 0 ? ['--real', victim.name, '--yes'] : [])]);
+  // A self-managed service has leaders, and fences nobody.
+  if (!victim || others.length === 0 || leaders) {
+    await mustRun(shell, ['fence-test']);
+    return;
+  }
+  const result = await runAndFollowHints(shell, model, ['fence-test', '--real', victim.name]);
+  if (result.code !== 0 && findSuggestedCommand(result)?.[0]?.[0] !== 'fence-test')
+    shell.fail(`the fence test failed\n${describeFailure(result)}`);
 }
 
 /** The inventory of a new lab, by lab.yaml. */

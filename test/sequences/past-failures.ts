@@ -1,5 +1,6 @@
 import type { LabConfig } from '../rules/lab-files.ts';
 import { editCommand, labCommand, type SequenceCommand } from './commands.ts';
+import { selfManagedService } from './container-platform.ts';
 import type { Platform } from './platform.ts';
 
 /* Shrunk sequences that once failed. A seed stands for another sequence whenever the generators change. */
@@ -26,6 +27,7 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
       'down',
       'up --without frederick',
     ],
+    'the fence test targets the tie-breaker': [{ 'cluster.auto_tie_breaker': true }, 'up', 'fence-test --real molly'],
     'the subnet changes': ['up', { 'network.subnet': '10.1.2.0/24' }, 'up'],
   },
   containers: {
@@ -38,6 +40,14 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
     ],
     'the fence device is replaced': ['up', { 'fencing.device': 'ipmi' }, 'up', { 'fencing.device': 'virsh' }, 'up'],
     'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
+    'a self-managed service replaces Pacemaker while a guest is off': [
+      { 'guests.rei': {} },
+      'up',
+      'up --without rei',
+      selfManagedService,
+      'up',
+    ],
+    'the fence test targets the tie-breaker': [{ 'cluster.auto_tie_breaker': true }, 'up', 'fence-test --real molly'],
     'a UUID changes': ['up', { 'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2' }, 'up'],
     'the cluster starts without a node in a stopped sandbox': ['up', 'sandbox down', 'up --without frederick'],
     'one chapter runs in a stopped sandbox': ['up', 'sandbox down', 'up --only 5'],

@@ -34,7 +34,7 @@ export async function runCommands(platform: Platform, commands: Iterable<Sequenc
       count++;
     }
     await expectConvergence(shell, model);
-    await expectFencingWorks(shell);
+    await expectFencingWorks(shell, model);
     return count;
   } finally {
     shell.writeConfig(model.applied);

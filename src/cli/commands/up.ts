@@ -5,6 +5,7 @@ import { provisionLab, type ProvisionOptions } from '../../api/up.ts';
 import { parseHostLocation } from '../../labs/host-location.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
+import { survivesLossOf } from '../../drivers/clusters/quorum.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {
@@ -113,13 +114,14 @@ function parseHostCount(text: string): number {
 }
 
 function printNextCommands(lab: Lab, { hosts: _onlyForUp, ...selection }: CommonCliOptions): void {
-  const { guests, cluster } = filterLabToNodes(lab);
-  const name = guests[0]?.name ?? '';
+  const nodes = filterLabToNodes(lab);
+  const name = nodes.guests[0]?.name ?? '';
+  const victim = nodes.guests.find((guest) => survivesLossOf(nodes, guest));
   const next = [
     // A simulated guest has no shell.
     ...(parseHostLocation(lab.firstHost.at, '--host').is === 'simulated' ? [] : [['Log in:', `lab ssh ${name}`]]),
     ['Show status:', 'lab status'],
-    ...(guests.length > 1 && cluster.stack !== 'none' ? [['Fence a guest:', `lab fence-test --real ${name}`]] : []),
+    ...(victim && lab.cluster.stack !== 'none' ? [['Fence a guest:', `lab fence-test --real ${victim.name}`]] : []),
   ];
   for (const [purpose = '', command = ''] of next)
     process.stdout.write(`${purpose.padEnd(15)}${localizeCommands(appendLabSelectionFlags(command, selection))}\n`);

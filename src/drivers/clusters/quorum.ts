@@ -1,10 +1,19 @@
 import type { Guest, Lab } from '../../config/lab.ts';
+import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { UnmetRequirement } from '../../steps/task.ts';
 import type { GuestPowerReader } from './cluster-driver.ts';
 
 /** Whether this many nodes have quorum: a majority, or one of two (two_node in votequorum(5)). */
 const isQuorate = (nodes: number, total: number) => nodes * 2 > total || (total === 2 && nodes === 1);
+
+/**
+ * Whether the cluster keeps quorum if it loses this node. With auto_tie_breaker, one of two nodes has quorum only if
+ * it has the lower node ID (votequorum(5)).
+ */
+export const survivesLossOf = ({ guests, cluster }: NodesOnlyLab, node: Guest): boolean =>
+  guests.length > 2 ||
+  guests.some((other) => other !== node && (!cluster.auto_tie_breaker || other.nodeId < node.nodeId));
 
 /**
  * Checks that a running cluster keeps quorum when guests are removed. Until it is reconfigured, the cluster expects

@@ -1,4 +1,5 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
+import { survivesLossOf } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from '../scenarios/crash.ts';
 import { createCutLinkScenario } from '../scenarios/cut-link.ts';
 import { createFenceRequestScenario } from '../scenarios/fence-request.ts';
@@ -47,7 +48,16 @@ export function selectFenceScenario(lab: NodesOnlyLab, options: FenceScenarioOpt
     );
   if (options.partition) return createFenceRaceScenario(lab);
   if (options.cutLink !== undefined) return createCutLinkScenario(lab, options.cutLink);
-  if (options.crash !== undefined) return createCrashScenario(lab, options.crash, options.by ?? 'panic');
   const request = { operation: options.off ? 'off' : 'reboot', direct: options.direct === true } as const;
-  return createFenceRequestScenario(lab, options.real ?? '', request);
+  const scenario =
+    options.crash === undefined
+      ? createFenceRequestScenario(lab, options.real ?? '', request)
+      : createCrashScenario(lab, options.crash, options.by ?? 'panic');
+  const { victim, survivor } = scenario;
+  if (victim && !survivesLossOf(lab, victim))
+    throw createFenceTestInputError(
+      `${survivor.name} would lose quorum without ${victim.name}, which cluster.auto_tie_breaker favours`,
+      `to fence the other node instead, run: lab fence-test --real ${survivor.name}`,
+    );
+  return scenario;
 }

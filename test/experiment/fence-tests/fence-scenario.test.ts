@@ -16,3 +16,19 @@ test.each([
 
   expect(describeFenceDelay(lab, selectFenceScenario(lab, options))).toBe(expected);
 });
+
+const withTieBreaker = (guests: string) => buildLab(`guests: ${guests}\ncluster: { auto_tie_breaker: true }`);
+
+test.each([{ real: 'b' }, { crash: 'b' }])('the fence test %j is refused if b holds the quorum', (options) => {
+  const lab = withTieBreaker('{ a: { nodeId: 7 }, b: { nodeId: 3 } }');
+
+  expect(() => selectFenceScenario(lab, options)).toThrow('a would lose quorum without b');
+});
+
+test.each([
+  ['[a, b]', { real: 'b' }],
+  ['[a, b]', { partition: true }],
+  ['[a, b, c]', { real: 'a' }],
+])('with auto_tie_breaker and the guests %s, the fence test %j is allowed', (guests, options) => {
+  expect(() => selectFenceScenario(withTieBreaker(guests), options)).not.toThrow();
+});
