@@ -14,9 +14,9 @@ export const simulatedConfigs = {
   xm: parse(readFileSync('examples/document.yaml', 'utf8')) as LabConfig,
 } as const;
 
-/** Simulated guests cannot run fence agents, health checks or, on RHEL, scripts. */
+/** The simulator cannot run emulated fence devices, custom fence agents, health checks or, on RHEL, scripts. */
 export const needsRealGuests = (config: LabConfig): boolean =>
-  /fence_mine|health:|device: sbd/.test(stringify(config)) ||
+  /fence_mine|health:|device: (ipmi|redfish|pdu|virsh|sbd)/.test(stringify(config)) ||
   (config.toolstack === 'xm' && stringify(config).includes('run:'));
 
 export const guestNames: readonly string[] = ['molly', 'frederick', 'rei'];

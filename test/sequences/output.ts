@@ -28,10 +28,12 @@ export function describeFailure({ stdout, stderr }: CliResult): string {
 
 /**
  * Finds the last command that a failure suggests, such as `lab down && lab up`. A command with a placeholder, such
- * as NAME, cannot be run, and neither can one that must follow an edit.
+ * as NAME, cannot be run, and neither can one that must follow an edit, even if another error asks for the edit.
  * @returns the arguments of each call to `lab`, or undefined if there is no suggestion
  */
 export function findSuggestedCommand(result: CliResult): readonly (readonly string[])[] | undefined {
+  const hints = parseStepRecords(result.stdout).flatMap(({ error }) => error?.hint ?? []);
+  if (hints.some((hint) => hint.includes('lab.yaml') && !hint.includes(': lab '))) return undefined;
   const suggestions = [
     ...describeFailure(result).matchAll(/(?:(?<!then |and )\b[Rr]un|running|resume|rerun): (\S*lab [^;\n]*)/g),
   ];
