@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Status } from '../../src/index.ts';
-import { createProject } from './project.ts';
+import type { Status } from '../../../src/index.ts';
+import { createProject } from '../project.ts';
 
 /* Labs and snapshots are stable interfaces (docs/reference/stability.md), so this build must accept those of 2.0.0. */
 
