@@ -37,7 +37,7 @@ export async function expectFencingWorks(shell: LabShell, model: LabModel): Prom
     return;
   }
   const result = await runAndFollowHints(shell, model, ['fence-test', '--real', victim.name]);
-  if (result.code !== 0 && findSuggestedCommand(result)?.[0]?.[0] !== 'fence-test')
+  if (result.code !== 0 && !findSuggestedCommand(result)?.[0]?.includes('--real'))
     shell.fail(`the fence test failed\n${describeFailure(result)}`);
 }
 
