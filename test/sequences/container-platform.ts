@@ -40,7 +40,7 @@ async function readInventory(environment: Environment): Promise<readonly string[
 const excludedKeys =
   /^(name|host|directory|hosts|mirror|proxy|clients\.write|cluster\.health)\b|\.(oci|lan|internet|dns|gateway)$/;
 
-/** Replaces Pacemaker with a service that every guest has. */
+/** An edit that replaces Pacemaker with a self-managed service. It uses journald, which needs no installation. */
 export const selfManagedService = { cluster: { stack: 'none', health: 'health.sh', units: ['systemd-journald'] } };
 
 function canRun(config: LabConfig): boolean {

@@ -27,11 +27,14 @@ async function converge(shell: LabShell, model: LabModel): Promise<void> {
   if (changed.length > 0) shell.fail(`a second lab up still changed ${changed.join(', ')}`);
 }
 
-/** Has the cluster fence a node, or the one that lab suggests instead. Without one, only tests the fence daemon. */
+/**
+ * Runs a live fence test on the first online node, or on the node that lab suggests if it refuses that one.
+ * If there is no cluster that can fence, runs the no-op test instead.
+ */
 export async function expectFencingWorks(shell: LabShell, model: LabModel): Promise<void> {
   const { guests, leaders } = JSON.parse((await shell.read(['status', '--json'])).stdout) as Status;
   const [victim, ...others] = guests.filter(({ node }) => node === 'online');
-  // A self-managed service has leaders, and fences nobody.
+  // `leaders` is set only for a self-managed service, which does not use fencing.
   if (!victim || others.length === 0 || leaders) {
     await mustRun(shell, ['fence-test']);
     return;

@@ -27,8 +27,8 @@ export function describeFailure({ stdout, stderr }: CliResult): string {
 }
 
 /**
- * Finds the last command that a failure suggests, such as `lab down && lab up`. A command with a placeholder, such
- * as NAME, cannot be run, and neither can one that must follow an edit, even if another error asks for the edit.
+ * Finds the last command that a failure suggests, such as `lab down && lab up`. Ignores commands that contain a
+ * placeholder, such as NAME, and all commands if any of the errors requires an edit to lab.yaml first.
  * @returns the arguments of each call to `lab`, or undefined if there is no suggestion
  */
 export function findSuggestedCommand(result: CliResult): readonly (readonly string[])[] | undefined {

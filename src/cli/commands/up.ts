@@ -5,7 +5,7 @@ import { provisionLab, type ProvisionOptions } from '../../api/up.ts';
 import { parseHostLocation } from '../../labs/host-location.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
-import { survivesLossOf } from '../../drivers/clusters/quorum.ts';
+import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {
@@ -116,7 +116,7 @@ function parseHostCount(text: string): number {
 function printNextCommands(lab: Lab, { hosts: _onlyForUp, ...selection }: CommonCliOptions): void {
   const nodes = filterLabToNodes(lab);
   const name = nodes.guests[0]?.name ?? '';
-  const victim = nodes.guests.find((guest) => survivesLossOf(nodes, guest));
+  const victim = nodes.guests.find((guest) => keepsQuorumWithout(nodes, guest));
   const next = [
     // A simulated guest has no shell.
     ...(parseHostLocation(lab.firstHost.at, '--host').is === 'simulated' ? [] : [['Log in:', `lab ssh ${name}`]]),

@@ -11,7 +11,7 @@ const isQuorate = (nodes: number, total: number) => nodes * 2 > total || (total 
  * Whether the cluster keeps quorum if it loses this node. With auto_tie_breaker, one of two nodes has quorum only if
  * it has the lower node ID (votequorum(5)).
  */
-export const survivesLossOf = ({ guests, cluster }: NodesOnlyLab, node: Guest): boolean =>
+export const keepsQuorumWithout = ({ guests, cluster }: NodesOnlyLab, node: Guest): boolean =>
   guests.length > 2 ||
   guests.some((other) => other !== node && (!cluster.auto_tie_breaker || other.nodeId < node.nodeId));
 

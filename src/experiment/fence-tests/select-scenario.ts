@@ -1,5 +1,5 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
-import { survivesLossOf } from '../../drivers/clusters/quorum.ts';
+import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from '../scenarios/crash.ts';
 import { createCutLinkScenario } from '../scenarios/cut-link.ts';
 import { createFenceRequestScenario } from '../scenarios/fence-request.ts';
@@ -54,7 +54,7 @@ export function selectFenceScenario(lab: NodesOnlyLab, options: FenceScenarioOpt
       ? createFenceRequestScenario(lab, options.real ?? '', request)
       : createCrashScenario(lab, options.crash, options.by ?? 'panic');
   const { victim, survivor } = scenario;
-  if (victim && !survivesLossOf(lab, victim))
+  if (victim && !keepsQuorumWithout(lab, victim))
     throw createFenceTestInputError(
       `${survivor.name} would lose quorum without ${victim.name}, which cluster.auto_tie_breaker favours`,
       `to fence the other node instead, run: lab fence-test --real ${survivor.name}`,
