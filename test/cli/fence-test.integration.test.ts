@@ -108,3 +108,16 @@ test('an unhealthy cluster is not tested', async () => {
   });
   expect(run.stdout).not.toContain('Report:');
 });
+
+test('under auto_tie_breaker, hints name the node that can be fenced, and select the same lab', async () => {
+  const cwd = createTempDirectory();
+  writeFileSync(join(cwd, 'other.yaml'), 'name: other\nguests: [a, b]\ncluster: { auto_tie_breaker: true }\n');
+  const selection = ['--file', 'other.yaml', ...hostArgs];
+
+  const up = await runLab(['up', '--yes', ...selection], { cwd });
+  const refused = await runLab(['fence-test', '--real', 'a', '--yes', ...selection], { cwd });
+
+  const hint = `lab fence-test --real b ${selection.join(' ')}\n`;
+  expect(up.stdout).toContain(hint);
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining(hint) });
+});

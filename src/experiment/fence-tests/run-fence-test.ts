@@ -78,7 +78,7 @@ export function runLiveFenceTest(
     const readers = createDoctorReaders(context);
     const isManualCluster = await isClusterBuiltManually(context.lab, readers);
     const lab = isManualCluster ? await readManualCluster(context.lab, readers) : filterLabToNodes(context.lab);
-    const scenario = selectFenceScenario(lab, options);
+    const scenario = selectFenceScenario(lab, options, session);
     const { title, powersOff, survivor } = scenario;
     const observer = new FenceTestObserver(lab, survivor, (name) => context.hosts.host(name));
     if (options.dryRun) {

@@ -1,4 +1,5 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
+import { appendLabSelectionFlags, type Session } from '../../context/session.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from '../scenarios/crash.ts';
 import { createCutLinkScenario } from '../scenarios/cut-link.ts';
@@ -37,14 +38,19 @@ export function isLiveFenceTestRequested(options: FenceScenarioOptions): boolean
 
 /**
  * Returns the scenario that the options select.
+ * @param session - makes the commands in hints select the same lab
  * @throws InvalidInputError
  */
-export function selectFenceScenario(lab: NodesOnlyLab, options: FenceScenarioOptions): FenceScenario {
+export function selectFenceScenario(
+  lab: NodesOnlyLab,
+  options: FenceScenarioOptions,
+  session: Session = {},
+): FenceScenario {
   const [removedGuest] = lab.leaving;
   if (removedGuest)
     throw createFenceTestInputError(
       `${removedGuest.name} was removed from lab.yaml but still exists`,
-      'to remove it, run: lab up',
+      `to remove it, run: ${appendLabSelectionFlags('lab up', session)}`,
     );
   if (options.partition) return createFenceRaceScenario(lab);
   if (options.cutLink !== undefined) return createCutLinkScenario(lab, options.cutLink);
@@ -52,12 +58,13 @@ export function selectFenceScenario(lab: NodesOnlyLab, options: FenceScenarioOpt
   const scenario =
     options.crash === undefined
       ? createFenceRequestScenario(lab, options.real ?? '', request)
-      : createCrashScenario(lab, options.crash, options.by ?? 'panic');
+      : createCrashScenario(lab, options.crash, options.by ?? 'panic', session);
   const { victim, survivor } = scenario;
   if (victim && !keepsQuorumWithout(lab, victim))
     throw createFenceTestInputError(
       `${survivor.name} would lose quorum without ${victim.name}, which cluster.auto_tie_breaker favours`,
-      `to fence the other node instead, run: lab fence-test --real ${survivor.name}`,
+      'to fence the other node instead, run: ' +
+        appendLabSelectionFlags(`lab fence-test --real ${survivor.name}`, session),
     );
   return scenario;
 }

@@ -1,6 +1,7 @@
 import { faultsByName } from '../faults/all.ts';
 import type { HostCommand } from '../faults/commands.ts';
 import { hasContainerGuests, type Lab } from '../../config/lab.ts';
+import { appendLabSelectionFlags, type Session } from '../../context/session.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-tests/fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-tests/fence-outcome.ts';
 
@@ -15,13 +16,15 @@ export function createCrashScenario(
   lab: Lab,
   guest: string,
   method: keyof typeof faultNameByCrashMethod,
+  session: Session,
 ): FenceScenario {
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const fault = faultsByName[faultNameByCrashMethod[method]];
   if (fault.requiresVm && hasContainerGuests(lab))
     throw createFenceTestInputError(
       'cannot trigger a kernel panic in a container, which has no kernel of its own',
-      `to power off the guest instead, run: lab fence-test --crash ${guest} --by destroy`,
+      'to power off the guest instead, run: ' +
+        appendLabSelectionFlags(`lab fence-test --crash ${guest} --by destroy`, session),
     );
   // These faults do not use the ID, and fencing the guest clears them.
   const commands = fault.buildCommands({ lab, id: '', args: [guest], options: {} });
