@@ -124,11 +124,12 @@ export function createJsonCheckView(): CheckView {
     onInfo: print,
     onProgress: waitProgressLine.setActivity,
     onResult(result) {
-      const { scenario, repeats } = result;
+      const { scenario, repeats, fix } = result;
       print({
         ...result,
         scenario: getStableScenarioName(scenario),
         repeats: repeats && getStableScenarioName(repeats),
+        fix: fix && { ...fix, verifiedWith: fix.verifiedWith && getStableScenarioName(fix.verifiedWith) },
       });
     },
     onEnd(outcome) {

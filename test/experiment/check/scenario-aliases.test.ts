@@ -26,9 +26,14 @@ test('--json and --junit report a renamed scenario under its older name', () => 
   const results = listResults([buildRecord('missing-files', [])]);
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
+  const fix = { message: 'add a monitor', verifiedWith: 'initial-health' };
 
-  for (const result of results) createJsonCheckView().onResult({ ...result, repeats: 'port-in-use' });
+  for (const result of results) createJsonCheckView().onResult({ ...result, repeats: 'port-in-use', fix });
 
-  expect(JSON.parse(String(write.mock.calls[0]?.[0]))).toMatchObject({ scenario: 'files-gone', repeats: 'port-taken' });
+  expect(JSON.parse(String(write.mock.calls[0]?.[0]))).toMatchObject({
+    scenario: 'files-gone',
+    repeats: 'port-taken',
+    fix: { ...fix, verifiedWith: 'at-first' },
+  });
   expect(renderCheckJunit(results, [])).toContain(' files-gone"');
 });
