@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createProject } from '../project.ts';
 
 /* Waits must notice a node that reboots or rejoins without lab's help. The tests share one lab. */
@@ -21,14 +21,21 @@ const delayJoin = `
   systemctl daemon-reload && systemctl stop pacemaker`;
 
 test('lab up starts the stack again on a node that reboots during a wait', { timeout: 900_000 }, async () => {
+  const readBootId = () => inGuest('node1', 'cat /proc/sys/kernel/random/boot_id');
+  const bootId = await readBootId();
   await inGuest('node2', delayJoin);
   const up = start('up');
+  onTestFinished(() => void up.kill());
   let output = '';
   up.all.on('data', (chunk) => (output += String(chunk)));
   await expect.poll(() => output, { timeout: 120_000 }).toContain('not online: node2');
 
   await inGuest('node2', 'fence_xvm -o reboot -H node1');
-  await expect.poll(() => output, { timeout: 120_000 }).toContain('Pacemaker is no longer running on node1');
+  await expect.poll(readBootId, { timeout: 120_000 }).not.toBe(bootId);
+  // Pacemaker does not start at boot, so only lab can have started it.
+  await expect
+    .poll(() => inGuest('node1', 'systemctl is-active pacemaker'), { timeout: 120_000, interval: 1000 })
+    .toBe('active');
   await inGuest('node2', 'touch /run/join');
 
   expect((await up).exitCode, output).toBe(0);

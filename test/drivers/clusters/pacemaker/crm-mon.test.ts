@@ -1,5 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseCrmMon, waitForIdleChange } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
+import {
+  describeMissingState,
+  parseCrmMon,
+  waitForIdleChange,
+} from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
 import { applyChange } from '../../../../src/engine/apply.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
 
@@ -197,4 +201,14 @@ test('a stopped resource is not changing merely because its failed monitor is st
   const resources = stopped('db', 'pending="Monitoring"') + stopped('web', 'pending="Notifying"');
 
   expect(parseStatus(resources).changing).toEqual(['web']);
+});
+
+test.each([
+  ['inactive', 'Pacemaker is no longer running on molly; the node may have been fenced'],
+  ['active', 'Pacemaker is not responding on molly'],
+])('if crm_mon fails while the unit is %s, a wait says: %s', async (state, message) => {
+  const read = (argv: Argv) => Promise.resolve({ argv, code: 0, stdout: `ActiveState=${state}\n`, stderr: '' });
+  const host: Partial<Host> = { name: 'molly', read };
+
+  expect(await describeMissingState(host as Host)).toBe(message);
 });
