@@ -32,7 +32,7 @@ test('lab up starts the stack again on a node that reboots during a wait', { tim
 
   await inGuest('node2', 'fence_xvm -o reboot -H node1');
   await expect.poll(readBootId, { timeout: 120_000 }).not.toBe(bootId);
-  // Pacemaker does not start at boot, so only lab can have started it.
+  // Pacemaker is not enabled at boot, so if it becomes active, lab has restarted it.
   await expect
     .poll(() => inGuest('node1', 'systemctl is-active pacemaker'), { timeout: 120_000, interval: 1000 })
     .toBe('active');

@@ -43,7 +43,7 @@ test('lab up finishes a restore that was killed halfway, and no later process or
   await lab('snapshot', 'save', 'one');
   await inEachGuest('echo changed > /root/version && sync && systemd-run --quiet --unit leftover sleep infinity');
   await lab('fault', 'silent-fencing');
-  // This stand-in precedes perl in the sandbox's PATH. It hangs instead of restoring molly's disk.
+  // Shadow perl with a wrapper that hangs the first time it is called to restore molly's disk.
   const hang = 'case "$*" in *molly.img*molly.img) rm $0; exec sleep 3601;; esac; exec /usr/bin/perl "$@"';
   await inGuest('host', `printf '#!/bin/sh\\n%s\\n' '${hang}' > /usr/sbin/perl && chmod +x /usr/sbin/perl`);
   const restoring = start('snapshot', 'restore', 'one', '--yes');
@@ -74,7 +74,7 @@ test('lab check restores the lab after Ctrl-C', async () => {
 
   const { exitCode, all } = await checking;
   expect(exitCode, all).toBe(130);
-  // Only the saved memory can bring back the boot ID of the guest that lost power.
+  // A reboot changes the boot ID, so an unchanged ID proves that the guest was restored from the snapshot.
   expect(await readBootIds(), all).toEqual(bootIds);
   expect(await lab('wait', 'dummy')).toBe(active);
   expect(await lab('snapshot', 'list')).not.toContain('check-');
