@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
-import { quoteArgv } from '../util/quote.ts';
+import { parseArgs } from 'node:util';
+import { quoteArgv, quoteShellWord } from '../util/quote.ts';
 
 const commandNames =
   'up|status|list|prune|check|fence-test|fault|wait|watch|logs|doctor|test|ssh|copy|forward|ssh-config|' +
@@ -21,19 +22,27 @@ const commandPattern = new RegExp(
 export const localizeCommands = (hint: string): string =>
   hint.replace(commandPattern, (_, sudo: string | undefined, command: string, at: number) => {
     const program = sudo || isUnderSudo() ? formatSudoInvocation() : formatInvocation();
-    return `${program} ${command}${formatNameOption(command, hint.slice(at))}`;
+    return `${program} ${command}${formatSelectionOptions(command, hint.slice(at))}`;
   });
 
 const commandsWithoutLab = ['list', 'prune', 'rewrite', 'init', 'schema', 'fault', 'sandbox', 'snapshot', '['];
 
+/** Matches a hint whose first command already selects a lab. */
+const selectsLab = /^(?:(?! -- | && )[^;\n])* (--name|--file|-f|--cookbook)\b/;
+
 /**
- * Carries the current `--name` over to a suggested command. Without it, `lab up` would create the current
+ * Carries the current `--file` and `--name` over to a suggested command, which would otherwise act on the current
  * directory's lab. Returns an empty string if the hint already selects a lab or does not need one.
  */
-function formatNameOption(suggested: string, hint: string): string {
-  const [, current = '', name] = /^(\S+) (?:(?!-- ).)*?--name[ =]([\w-]+)/.exec(process.argv.slice(2).join(' ')) ?? [];
-  const isUnneeded = commandsWithoutLab.includes(suggested) || /^[^;\n]*--(name |file |cookbook)/.test(hint);
-  return name === undefined || current === 'rewrite' || isUnneeded ? '' : ` --name ${name}`;
+function formatSelectionOptions(suggested: string, hint: string): string {
+  const options = { file: { type: 'string', short: 'f' }, name: { type: 'string' } } as const;
+  const { values, positionals } = parseArgs({ options, args: process.argv.slice(2), strict: false });
+  // For these two commands, the options do not select a lab.
+  if (positionals[0] === 'rewrite' || positionals[0] === 'init') return '';
+  if (commandsWithoutLab.includes(suggested) || selectsLab.test(hint)) return '';
+  return Object.keys(options)
+    .flatMap((option) => (typeof values[option] === 'string' ? ` --${option} ${quoteShellWord(values[option])}` : []))
+    .join('');
 }
 
 /** The path that the user invoked, which may be a symlink. */

@@ -183,6 +183,15 @@ describe('lab selection', () => {
     expect(stderr).toMatch(/to start it, run: \S*lab up --name a\n/);
   });
 
+  test.each(['--file a/lab.yaml', '--file=a/lab.yaml', '-f a/lab.yaml'])('preserves %s in a hint', async (option) => {
+    const { project, run } = createHome();
+    await project('a');
+
+    const { stderr } = await run('', `ssh ${option} one -- tail -f log`);
+
+    expect(stderr).toMatch(/to start it, run: \S*lab up --file a\/lab.yaml\n/);
+  });
+
   test('still finds a lab after its directory changes in lab.yaml', async () => {
     const { home, project, run, listed } = createHome();
     const { file, source } = await project('a');

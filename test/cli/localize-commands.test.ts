@@ -1,7 +1,7 @@
 import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { localizeCommands } from '../../src/cli/localize-commands.ts';
 import { CommandFailedError } from '../../src/model/errors.ts';
 import { createTestEnvironment, createTempDirectory } from './process.ts';
@@ -36,4 +36,31 @@ test('only hints are rewritten, not program output', async () => {
   const env = createTestEnvironment(cwd);
   const { stdout } = await execa('./lab', ['up', '--dry-run', '--full', '--host', 'simulated:world'], { cwd, env });
   expect(stdout).toContain('; lab up writes it again');
+});
+
+describe('a suggested command acts on the same lab', () => {
+  function localizeFor(args: readonly string[], hint: string): string {
+    const { argv } = process;
+    onTestFinished(() => void (process.argv = argv));
+    process.argv = [process.execPath, '', ...args];
+    return localizeCommands(hint);
+  }
+
+  test.each([
+    ['lab snapshot delete clean', "lab snapshot delete --file 'my lab.yaml' clean"],
+    ['lab down && lab up', "lab down --file 'my lab.yaml' && lab up --file 'my lab.yaml'"],
+    ['lab ssh molly -- tail -f log', "lab ssh --file 'my lab.yaml' molly -- tail -f log"],
+  ])('%s gets --file', (hint, expected) => {
+    expect(localizeFor(['snapshot', 'save', 'clean', '--file', 'my lab.yaml'], hint)).toBe(expected);
+  });
+
+  test.each(['lab list', 'lab destroy --name other', 'lab status --cookbook', 'lab fence-test -f a.yaml'])(
+    '%s is left alone',
+    (hint) => expect(localizeFor(['up', '--file', 'a.yaml'], hint)).toBe(hint),
+  );
+
+  test.each(['ssh molly -- tail -f log', 'init --file a.yaml', 'rewrite web.cfg --name molly'])(
+    'lab %s selects no lab',
+    (command) => expect(localizeFor(command.split(' '), 'lab up')).toBe('lab up'),
+  );
 });

@@ -57,7 +57,7 @@ export const fenceXvmdDriver: FencingDriver = {
     {
       what: 'fence_xvmd',
       alternative: () =>
-        'a dom0 can run only one fence_xvmd: use another dom0, or remove the other lab with lab destroy',
+        'a dom0 can run only one fence_xvmd: use another dom0, or remove the other lab: lab destroy --name NAME',
     },
   ],
   files: () => [cmanClusterConfPath],
