@@ -1,4 +1,6 @@
 import type { LabOnHost } from '../../src/config/lab.ts';
+import { filterLabToNodes } from '../../src/config/nodes.ts';
+import { ensureDaemonSettingsInCluster } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
 import { isEmulatedFenceDevice } from '../../src/drivers/fencing/emulated-device.ts';
 import {
   ensureFencingFiles,
@@ -6,13 +8,21 @@ import {
   ensureFencingUnit,
   ensureFormerFencingServicesRemoved,
 } from '../../src/drivers/fencing/fencing-service.ts';
-import { listFencingDrivers } from '../../src/drivers/index.ts';
+import { getDrivers, listFencingDrivers } from '../../src/drivers/index.ts';
+import { isClusterManaged } from '../../src/drivers/manual-cluster.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 
 /** Starts a daemon for each fence device in lab.yaml. It powers off a guest at another guest's request. */
 export const fenceDaemonChapter = chapter('7', 'Fence daemon', ({ on, inParallel }, lab: LabOnHost) => {
   const host = on(lab.host.name);
+  const services = listFencingDrivers(lab).flatMap((device) => device.service?.(lab) ?? []);
+
+  // Not in the cookbook: a running cluster must stop using the daemon's old address and port before the daemon does.
+  if (lab.existing.length > 0 && isClusterManaged(lab)) {
+    const nodes = filterLabToNodes(lab);
+    host.step('devices', ensureDaemonSettingsInCluster(nodes, getDrivers(lab).fencing.agents(nodes), services));
+  }
 
   // "On domain-0, start the cluster software"
   // Modern fence daemons do not need a cluster on the host.
@@ -28,6 +38,5 @@ export const fenceDaemonChapter = chapter('7', 'Fence daemon', ({ on, inParallel
   });
 
   // Not in the cookbook: an edit to `fencing.device` or `fencing.port` leaves the previous daemon behind.
-  const services = listFencingDrivers(lab).flatMap((device) => device.service?.(lab) ?? []);
   if (lab.existing.length > 0) host.step('former', ensureFormerFencingServicesRemoved(lab, services));
 });

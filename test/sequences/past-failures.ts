@@ -38,6 +38,12 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
       { 'fencing.port': 1230 },
       'up',
     ],
+    'the fence daemon changes its address while the lab is stopped': [
+      'up',
+      'down',
+      { 'fencing.address': '225.0.0.13', 'guests.rei': {} },
+      'up',
+    ],
     'the fence device is replaced': ['up', { 'fencing.device': 'ipmi' }, 'up', { 'fencing.device': 'virsh' }, 'up'],
     'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
     'a self-managed service replaces Pacemaker while a guest is off': [

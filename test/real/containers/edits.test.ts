@@ -7,7 +7,9 @@ import { otherRelease } from '../release.ts';
 
 const { directory, start, lab, inGuest, write, changedByUp } = createProject();
 const settings = ['name: edits'];
-const writeLab = (...extra: readonly string[]) => write('lab.yaml', [...settings, ...extra].join('\n'));
+const fencing: { port?: number; address?: string } = {};
+const writeLab = (...extra: readonly string[]) =>
+  write('lab.yaml', [...settings, `fencing: ${JSON.stringify(fencing)}`, ...extra].join('\n'));
 
 beforeAll(async () => {
   writeLab();
@@ -47,12 +49,36 @@ async function expectConvergedWithFencing(): Promise<void> {
 }
 
 test('a new fencing port applies in place', async () => {
-  settings.push('fencing: { port: 1230 }');
+  fencing.port = 1230;
   writeLab();
 
   expect(await lab('up', '--dry-run')).toContain('fencing.port: 1229 → 1230 (applies in place)');
   await lab('up');
 
+  await expectConvergedWithFencing();
+});
+
+test('the cluster can reach the fence daemon as soon as the daemon has a new address', async () => {
+  fencing.address = '225.0.0.13';
+  writeLab();
+
+  await lab('up', '--only', '7');
+
+  await inGuest('molly', 'stonith_admin --query fence-frederick --timeout 30');
+  await lab('up');
+  await expectConvergedWithFencing();
+});
+
+test("a stopped cluster starts with the fence daemon's new address", async () => {
+  await lab('up');
+  await lab('down');
+  fencing.address = '225.0.0.14';
+  writeLab();
+
+  const changed = await changedByUp();
+
+  expect(changed).toContain('9.daemon-settings');
+  expect(changed).not.toContain('9.fencing');
   await expectConvergedWithFencing();
 });
 

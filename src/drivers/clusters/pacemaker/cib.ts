@@ -6,7 +6,7 @@ import {
   XmlComment,
   XmlElement,
 } from '../../../formats/xml.ts';
-import { type Change, command, file } from '../../../model/change.ts';
+import { type Change, command, decodeText, file } from '../../../model/change.ts';
 import { NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
@@ -316,6 +316,10 @@ export async function readCib(host: HostReader): Promise<string> {
   if (code !== 0) throw new NotReadyError(stepIds.nodesOnline, `cibadmin -Q: ${stderr.trim()}`);
   return stdout;
 }
+
+/** Returns the CIB that a node will load when Pacemaker starts, or undefined if it has none. */
+export const readCibFile = async (host: HostReader): Promise<string | undefined> =>
+  decodeText(await host.readFile(initialCibFile.path));
 
 /**
  * The CIB that Pacemaker loads on its first start, modelled on the output of `cibadmin --empty`.

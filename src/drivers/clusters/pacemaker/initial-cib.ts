@@ -1,10 +1,10 @@
 import type { Lab } from '../../../config/lab.ts';
-import { command, decodeText } from '../../../model/change.ts';
+import { command } from '../../../model/change.ts';
 import type { HostName } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
-import { initialCibFile, renderInitialCib } from './cib.ts';
+import { initialCibFile, readCibFile, renderInitialCib } from './cib.ts';
 import { renderFencingCibConfig } from './desired-resources.ts';
 
 /**
@@ -17,6 +17,6 @@ export function ensureInitialCib(on: HostName, lab: Lab, agents: readonly FenceA
   const write = command(['dd', `of=${initialCibFile.path}`], { input, why: `write ${initialCibFile.path}` });
   const title = `Set the initial fencing properties on ${on}`;
   return task({ title, expectedChanges: [write] }, async ({ host }) =>
-    decodeText(await host.readFile(initialCibFile.path))?.trim() === initialCibFile.text ? [write] : [],
+    (await readCibFile(host))?.trim() === initialCibFile.text ? [write] : [],
   );
 }

@@ -1,10 +1,10 @@
 import type { Lab } from '../../../config/lab.ts';
 import { largeClusterThreshold } from '../../../config/nodes.ts';
-import { command, decodeText } from '../../../model/change.ts';
+import { command } from '../../../model/change.ts';
 import type { HostName } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
-import { initialCibFile, getClusterProperty, readCib, parseCibValues } from './cib.ts';
+import { initialCibFile, getClusterProperty, readCib, readCibFile, parseCibValues } from './cib.ts';
 
 export const isLargeCluster = ({ guests }: Lab): boolean => guests.length > largeClusterThreshold;
 
@@ -46,6 +46,6 @@ export function ensureDcDeadtimeInCibFile(on: HostName, lab: Lab): Task {
     initialCibFile.path,
   ]);
   return task({ title: `Set dc-deadtime on ${on}`, expectedChanges: [update] }, async ({ host }) =>
-    decodeText(await host.readFile(initialCibFile.path))?.trim() === initialCibFile.text ? [update] : [],
+    (await readCibFile(host))?.trim() === initialCibFile.text ? [update] : [],
   );
 }

@@ -1,6 +1,6 @@
 import { getChildElements, renderXmlElement, parseXml } from '../../../formats/xml.ts';
 import type { Lab } from '../../../config/lab.ts';
-import { placeholderChange, noticeChange, decodeText, wait } from '../../../model/change.ts';
+import { placeholderChange, noticeChange, wait } from '../../../model/change.ts';
 import { NotReadyError } from '../../../model/errors.ts';
 import type { HostReaders, Task } from '../../../model/step.ts';
 import { stepIds } from '../../../model/ids.ts';
@@ -11,6 +11,7 @@ import {
   parseCibConfiguration,
   listManagedElementKeys,
   readCib,
+  readCibFile,
   listSelfAndDescendants,
 } from './cib.ts';
 import {
@@ -61,7 +62,7 @@ async function readCopiesToCorrect(file: ResourceFileContext, readers: HostReade
     managedIds.every((id) => runs.get(id)?.length !== 0);
   if (live && isHealthy(live.state)) return [];
   const readFromDisk = async ({ name }: { readonly name: string }): Promise<CibCopy> => {
-    return { on: name, cib: decodeText(await readers.on(name).readFile(initialCibFile.path)), onDisk: true };
+    return { on: name, cib: await readCibFile(readers.on(name)), onDisk: true };
   };
   const copies = live
     ? [{ on: live.guest.name, cib: await readCib(live.guest) }]
