@@ -13,6 +13,7 @@ export default defineConfig({
       'test/engine/*.test.ts',
       'test/drivers/clusters/quorum.test.ts',
       'test/experiment/checkers.test.ts',
+      'test/experiment/outages.test.ts',
       'test/experiment/shared-disk.test.ts',
       'test/experiment/verdict/*.test.ts',
     ],

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { readQuorumProblem, waitForQuorum } from '../../../src/drivers/clusters/pacemaker/quorum.ts';
-import { checkQuorumAfterRemoval } from '../../../src/drivers/clusters/quorum.ts';
+import { checkQuorumAfterRemoval, keepsQuorumWithout } from '../../../src/drivers/clusters/quorum.ts';
 import type { Lab } from '../../../src/config/lab.ts';
+import type { NodesOnlyLab } from '../../../src/config/nodes.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import type { HostReaders } from '../../../src/model/step.ts';
 
@@ -112,3 +113,18 @@ describe('the wait for quorum', () => {
     ]);
   });
 });
+
+test.for([
+  { nodeIds: [1, 2, 3], hasTieBreaker: true, dispensable: [1, 2, 3] },
+  { nodeIds: [1, 2], hasTieBreaker: false, dispensable: [1, 2] },
+  { nodeIds: [7, 2], hasTieBreaker: true, dispensable: [7] },
+  { nodeIds: [1], hasTieBreaker: false, dispensable: [] },
+])(
+  'the nodes $nodeIds keep quorum without any one of $dispensable (auto_tie_breaker: $hasTieBreaker)',
+  ({ nodeIds, hasTieBreaker, dispensable }) => {
+    const guests = nodeIds.map((nodeId) => ({ nodeId }));
+    const lab = { guests, cluster: { auto_tie_breaker: hasTieBreaker } } as unknown as NodesOnlyLab;
+
+    expect(lab.guests.filter((node) => keepsQuorumWithout(lab, node)).map(({ nodeId }) => nodeId)).toEqual(dispensable);
+  },
+);

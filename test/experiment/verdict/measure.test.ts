@@ -1,7 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { FailoverRule } from '../../../src/experiment/failover/history.ts';
 import type { LoggedClusterEvent } from '../../../src/experiment/report/events.ts';
-import { measureScenario } from '../../../src/experiment/verdict/measure.ts';
+import {
+  getFirstFaultTime,
+  listMeasuredSpans,
+  listPartialOutages,
+  listScenarioOutages,
+  measureScenario,
+} from '../../../src/experiment/verdict/measure.ts';
 import type { ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
 import { describeOutage } from '../../../src/experiment/verdict/render/outage.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
@@ -59,10 +65,57 @@ describe('a scenario’s figures', () => {
     expect(figures).toMatchObject({ acknowledgedWrites: 3, lostWrites });
   });
 
+  test('count the requests, but no writes if none was acknowledged', () => {
+    const clients = buildClientRun(buildWrites('XXX'), faultAt);
+
+    const figures = measureScenario(buildRecord('power', [], { histories: [buildPowerLoss({ clients })] }));
+
+    expect(figures).toMatchObject({ requests: 4, failedRequests: 3 });
+    expect(figures).not.toHaveProperty('lostWrites');
+  });
+
+  test.for([
+    { first: 'is complete', stored: [0, 1], lostWrites: undefined },
+    { first: 'lacks a write', stored: [0], lostWrites: 1 },
+  ])('count $lostWrites lost writes if one final read $first and another fails', ({ stored, lostWrites }) => {
+    const run = buildClientRun(buildWrites('..'), faultAt);
+    const histories = [readOperation(1000, ...stored), markUnanswered(readOperation(1000))].map((last) =>
+      buildPowerLoss({ clients: { ...run, operations: run.operations.with(-1, last) } }),
+    );
+
+    expect(measureScenario(buildRecord('power', [], { histories })).lostWrites).toBe(lostWrites);
+  });
+
   test('appear once, even if the scenario has several results', () => {
     const results = listResults([{ ...probed, violations: [buildViolation('risk')] }]);
 
     expect(results.map(({ downtimeMs }) => downtimeMs)).toEqual([11_800, undefined]);
+  });
+});
+
+describe('a scenario’s timeline', () => {
+  /** Builds a record whose probe starts with the fault and makes an attempt every 100 ms. */
+  const buildProbed = (pattern: string): ScenarioRecord => ({
+    ...probed,
+    histories: [{ ...history, probe: { ...probe, began: faultAt, attempts: buildWrites(pattern) } }],
+  });
+
+  test('has the time of the fault and the span of the measurement', () => {
+    const record = buildProbed('....');
+
+    expect(getFirstFaultTime(record)).toBe(faultAt);
+    expect(listMeasuredSpans(record)).toEqual([{ from: faultAt, to: faultAt + 300 }]);
+  });
+
+  test('lists the longest outage first', () => {
+    const outages = listScenarioOutages(buildProbed('.XX.XXX.X.'));
+
+    expect(outages.map(({ from, to }) => to - from)).toEqual([300, 200, 100]);
+  });
+
+  test('has a partial outage only while failures alternate with successes', () => {
+    expect(listPartialOutages(buildProbed('.XX.X.X.'))).toEqual([{ from: faultAt + 300, to: faultAt + 600 }]);
+    expect(listPartialOutages(buildProbed('.XX.....'))).toEqual([]);
   });
 });
 
