@@ -82,6 +82,14 @@ test("a stopped cluster starts with the fence daemon's new address", async () =>
   await expectConvergedWithFencing();
 });
 
+test('a node with a corrupt CIB file rejoins', async () => {
+  await inGuest('frederick', 'systemctl stop pacemaker; truncate --size 900 /var/lib/pacemaker/cib/cib.xml');
+
+  await lab('up');
+
+  expect(await changedByUp()).toEqual([]);
+});
+
 test('a new subnet applies after a restart, and the guests keep their data', async () => {
   await inGuest('molly', 'echo kept > /root/data');
 

@@ -7,7 +7,7 @@ import {
   XmlElement,
 } from '../../../formats/xml.ts';
 import { type Change, command, decodeText, file } from '../../../model/change.ts';
-import { NotReadyError } from '../../../model/errors.ts';
+import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
 import { matchNvpairsByName } from './match-nvpairs.ts';
@@ -74,6 +74,17 @@ export function renderPrimitive(
  * @throws InvalidInputError if it is not a CIB
  */
 const parseCib = (cibXml: string) => parseXml(cibXml, 'cib', 'cibadmin -Q');
+
+/** Whether the text is well-formed XML with a `<cib>` root. It is not checked against Pacemaker's schema. */
+export function isWellFormedCib(text: string): boolean {
+  try {
+    parseCib(text);
+    return true;
+  } catch (error) {
+    if (error instanceof InvalidInputError) return false;
+    throw error;
+  }
+}
 
 /**
  * Returns the `<configuration>` element from `cibadmin -Q` output, or an empty one if there is none.

@@ -5,7 +5,7 @@ import { task } from '../../../steps/task.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { type FencingService, isFencingServiceCurrent } from '../../fencing/fencing-service.ts';
-import { parseCibValues, planCibUpdate, readCib, readCibFile } from './cib.ts';
+import { isWellFormedCib, parseCibValues, planCibUpdate, readCib, readCibFile } from './cib.ts';
 import { listFencingResources, renderFencingCibConfig } from './desired-resources.ts';
 import { findRespondingNode } from './fenced-guests.ts';
 import { listOverwrittenFenceEdits } from './fencing-checksum.ts';
@@ -63,10 +63,13 @@ export function ensureDaemonSettingsInCluster(
 /** Updates the fence devices in a stopped cluster's CIB files. All nodes are updated, so the newest CIB still wins. */
 export function ensureDaemonSettingsInCibFiles(lab: Lab, agents: readonly FenceAgent[]): Task {
   return task({ title: 'Update the fence devices before the nodes join' }, async (readers) => {
-    if (await findRespondingNode(readers, lab)) return [];
-    return flatMapAsync(lab.guests, async ({ name }) => {
+    const changes = await flatMapAsync(lab.guests, async ({ name }) => {
       const cib = await readCibFile(readers.on(name));
-      return cib ? assignChangesToHost(name, planDaemonSettingsUpdate(lab, agents, cib, { onDisk: true })) : [];
+      // Pacemaker replaces a missing or corrupt file with a backup, or with a peer's CIB.
+      if (cib === undefined || !isWellFormedCib(cib)) return [];
+      return assignChangesToHost(name, planDaemonSettingsUpdate(lab, agents, cib, { onDisk: true }));
     });
+    // A running Pacemaker owns its CIB file.
+    return changes.length > 0 && (await findRespondingNode(readers, lab)) ? [] : changes;
   });
 }
