@@ -5,7 +5,7 @@ import { GUEST_STATE_DIRECTORY } from '../../config/mounts.ts';
 import { type Change, command, placeholderChange, file, decodeText } from '../../model/change.ts';
 import { RefusedError } from '../../model/errors.ts';
 import type { HostName, HostReader } from '../../model/host.ts';
-import { readOrThrow } from '../../util/run-or-throw.ts';
+import { assertSucceeded } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
 import type { Task } from '../../model/step.ts';
 import { formatTruncatedList } from '../../util/text.ts';
@@ -96,11 +96,11 @@ async function planSync(guest: HostReader, mount: Mount): Promise<readonly Chang
  * @throws RefusedError if find(1) is not installed
  */
 async function readRelativePaths(guest: HostReader, directory: string): Promise<readonly string[]> {
-  const [stat, find] = await Promise.all([guest.stat(directory), guest.read(['find', '--version'])]);
+  const [stat, find] = await Promise.all([guest.stat(directory), guest.read(['find', directory, '-print0'])]);
   if (find.code === 127)
     throw new RefusedError(`find(1) is not installed on ${guest.name}`, 'add findutils to the guest image');
   if (!stat) return [];
-  const { stdout } = await readOrThrow(guest, ['find', directory, '-print0']);
+  const { stdout } = assertSucceeded(guest.name, find);
   const paths = stdout.split('\0').slice(0, -1);
   return paths.map((path) => path.slice(directory.length + 1) || '.');
 }
