@@ -28,11 +28,14 @@ export const listServicePresets = (packages: readonly string[], services: Servic
 export async function withServicePresets(
   guest: HostReader,
   { packages, disabledServices = {} }: GuestSetup,
-  installation: readonly Change[],
+  planInstallation: () => Promise<readonly Change[]>,
 ): Promise<readonly Change[]> {
+  const [installation, found = []] = await Promise.all([
+    planInstallation(),
+    packages.length > 0 ? guest.list(presetDirectory) : undefined,
+  ]);
   const installed = installation.flatMap((change) => ('installs' in change && change.installs) || []);
   const presets = listServicePresets(installed, disabledServices).map(({ path, mode, text }) => file(path, mode, text));
-  const found = (packages.length > 0 && (await guest.list(presetDirectory))) || [];
   const requested = packages.filter((name) => !(name in disabledServices) && found.includes(getPresetName(name)));
   const planEnabling = async (path: string) => {
     const units = decodeText(await guest.readFile(path))?.match(/(?<=^disable ).+/gm) ?? [];

@@ -72,8 +72,8 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystem
     const uploads = packaged.filter(({ line }) => !recorded.includes(line)).map(({ upload }) => upload);
     const [recovery, installs, copying] = await Promise.all([
       planDpkgRecovery(host),
-      planPackageInstall(host, packages, { files: uploads.map(({ path }) => path) }).then((changes) =>
-        withServicePresets(host, setup, changes),
+      withServicePresets(host, setup, () =>
+        planPackageInstall(host, packages, { files: uploads.map(({ path }) => path) }),
       ),
       planSetupCopies(host, copies, commands, recorded),
     ]);

@@ -38,7 +38,9 @@ export function planDaemonSettingsUpdate(
   const devices = listFencingResources(lab, agents).filter(({ id }) => getOption(id, 'multicast_address'));
   const isOutdated = devices.some(({ id, agent, guest }) => {
     const options = agent.options(lab, guest);
-    return 'multicast_address' in options && daemonOptions.some((name) => getOption(id, name) !== `${options[name]}`);
+    return (
+      'multicast_address' in options && daemonOptions.some((name) => getOption(id, name) !== String(options[name]))
+    );
   });
   if (!isOutdated) return [];
   const guests = devices.map(({ guest }) => guest);
