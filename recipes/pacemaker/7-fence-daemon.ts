@@ -1,6 +1,6 @@
 import type { LabOnHost } from '../../src/config/lab.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
-import { ensureDaemonSettingsInCluster } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
+import { ensureFenceDevicesUpdatedInCluster } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
 import { isEmulatedFenceDevice } from '../../src/drivers/fencing/emulated-device.ts';
 import {
   ensureFencingFiles,
@@ -18,10 +18,10 @@ export const fenceDaemonChapter = chapter('7', 'Fence daemon', ({ on, inParallel
   const host = on(lab.host.name);
   const services = listFencingDrivers(lab).flatMap((device) => device.service?.(lab) ?? []);
 
-  // Not in the cookbook: a running cluster must stop using the daemon's old address and port before the daemon does.
+  // Not in the cookbook: give a running cluster the daemon's new address and port before restarting the daemon.
   if (lab.existing.length > 0 && isClusterManaged(lab)) {
     const nodes = filterLabToNodes(lab);
-    host.step('devices', ensureDaemonSettingsInCluster(nodes, getDrivers(lab).fencing.agents(nodes), services));
+    host.step('devices', ensureFenceDevicesUpdatedInCluster(nodes, getDrivers(lab).fencing.agents(nodes), services));
   }
 
   // "On domain-0, start the cluster software"

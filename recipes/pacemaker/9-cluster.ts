@@ -2,7 +2,7 @@ import { getPrimaryGuest } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { ensureGfs2Journals } from '../../src/drivers/clusters/gfs2.ts';
 import { waitForNodesOnline } from '../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { ensureDaemonSettingsInCibFiles } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
+import { ensureFenceDevicesUpdatedInCibFiles } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
 import { ensureFencerConfigured } from '../../src/drivers/clusters/pacemaker/fencer.ts';
 import { ensureFencingResources, waitForFencingResources } from '../../src/drivers/clusters/pacemaker/fencing-steps.ts';
 import { ensureInitialCib } from '../../src/drivers/clusters/pacemaker/initial-cib.ts';
@@ -48,7 +48,7 @@ export const clusterChapter = chapter('9', 'Cluster', (lines, lab: NodesOnlyLab,
   if (tieBreaker) on(first).step('quorum-disk', ensureSbdDiskInitialised(first, lab, tieBreaker));
 
   // The fence daemon's address, port or key may have changed while the cluster was stopped.
-  if (lab.existing.length > 0) on(first).step('daemon-settings', ensureDaemonSettingsInCibFiles(lab, agents));
+  if (lab.existing.length > 0) on(first).step('daemon-settings', ensureFenceDevicesUpdatedInCibFiles(lab, agents));
 
   // Update the user's resources first, because the old definitions may keep the cluster from becoming healthy.
   if (file) on(first).step('resources-corrected', ensureResourcesUpdatedEarly(file));

@@ -14,8 +14,8 @@ import { usesManagedFencing } from './resource-file-scan.ts';
 /*
  * If a fence_xvm request goes unanswered, the agent resends it until it times out. Meanwhile it holds the node's TCP
  * port, which blocks every other request from that node. The cluster's fence devices must therefore get the daemon's
- * new settings early: while the old daemon still answers, or before Pacemaker starts. A request with the new settings
- * only waits until the new daemon is up.
+ * new settings early: while the old daemon still answers, or before Pacemaker starts. A request that uses the new
+ * settings is answered as soon as the daemon has restarted.
  */
 
 /** The options of fence_xvm(8) that must match the daemon's. */
@@ -26,7 +26,7 @@ const daemonOptions = ['multicast_address', 'ipport', 'key_file'];
  * and overwriting manual edits is left to `ensureFencingResources`.
  * @param cib - the output of `cibadmin -Q`, or the content of the CIB file if `onDisk` is set
  */
-export function planDaemonSettingsUpdate(
+export function planFenceDeviceUpdate(
   lab: Lab,
   agents: readonly FenceAgent[],
   cib: string,
@@ -49,7 +49,7 @@ export function planDaemonSettingsUpdate(
 }
 
 /** Updates a running cluster's fence devices if one of a host's fence daemons is about to be reconfigured. */
-export function ensureDaemonSettingsInCluster(
+export function ensureFenceDevicesUpdatedInCluster(
   lab: Lab,
   agents: readonly FenceAgent[],
   services: readonly FencingService[],
@@ -58,18 +58,18 @@ export function ensureDaemonSettingsInCluster(
     const areCurrent = await Promise.all(services.map((service) => isFencingServiceCurrent(readers, lab, service)));
     const node = areCurrent.includes(false) ? await findRespondingNode(readers, lab) : undefined;
     if (!node) return [];
-    return assignChangesToHost(node.guest.name, planDaemonSettingsUpdate(lab, agents, await readCib(node.guest)));
+    return assignChangesToHost(node.guest.name, planFenceDeviceUpdate(lab, agents, await readCib(node.guest)));
   });
 }
 
 /** Updates the fence devices in a stopped cluster's CIB files. All nodes are updated, so the newest CIB still wins. */
-export function ensureDaemonSettingsInCibFiles(lab: Lab, agents: readonly FenceAgent[]): Task {
+export function ensureFenceDevicesUpdatedInCibFiles(lab: Lab, agents: readonly FenceAgent[]): Task {
   return task({ title: 'Update the fence devices before the nodes join' }, async (readers) => {
     const changes = await flatMapAsync(lab.guests, async ({ name }) => {
       const cib = await readCibFile(readers.on(name));
       // Pacemaker replaces a missing or corrupt file with a backup, or with a peer's CIB.
       if (cib === undefined || !isWellFormedCib(cib)) return [];
-      return assignChangesToHost(name, planDaemonSettingsUpdate(lab, agents, cib, { onDisk: true }));
+      return assignChangesToHost(name, planFenceDeviceUpdate(lab, agents, cib, { onDisk: true }));
     });
     // A running Pacemaker owns its CIB file.
     return changes.length > 0 && (await findRespondingNode(readers, lab)) ? [] : changes;

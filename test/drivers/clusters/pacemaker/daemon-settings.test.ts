@@ -1,12 +1,17 @@
 import { expect, test } from 'vitest';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
 import { planCibUpdate } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
-import { planDaemonSettingsUpdate } from '../../../../src/drivers/clusters/pacemaker/daemon-settings.ts';
+import {
+  ensureFenceDevicesUpdatedInCibFiles,
+  ensureFenceDevicesUpdatedInCluster,
+  planFenceDeviceUpdate,
+} from '../../../../src/drivers/clusters/pacemaker/daemon-settings.ts';
 import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/desired-resources.ts';
 import { listOverwrittenFenceEdits } from '../../../../src/drivers/clusters/pacemaker/fencing-checksum.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
 import { parseLab } from '../../../../src/drivers/parse-lab.ts';
 import { type Change, decodeText } from '../../../../src/model/change.ts';
+import type { HostReaders } from '../../../../src/model/step.ts';
 
 function buildLab(yaml: string) {
   const lab = filterLabToNodes(parseLab(`host: sandbox\nhypervisor: container\n${yaml}`, 'lab.yaml'));
@@ -16,7 +21,7 @@ function buildLab(yaml: string) {
 const getWrittenCib = ([first]: readonly Change[]) => (first?.is === 'file' ? decodeText(first.after) : undefined);
 const buildCib = (yaml: string) =>
   getWrittenCib(planCibUpdate('fencing', renderFencingCibConfig(...buildLab(yaml)))) ?? '';
-const update = (cib: string, yaml: string) => getWrittenCib(planDaemonSettingsUpdate(...buildLab(yaml), cib));
+const update = (cib: string, yaml: string) => getWrittenCib(planFenceDeviceUpdate(...buildLab(yaml), cib));
 
 const twoGuests = 'guests: [a, b]';
 const newAddress = 'fencing: { address: 225.0.0.13 }';
@@ -52,4 +57,33 @@ test('a manually edited device is left to the step that asks for approval', () =
   const edited = buildCib(twoGuests).replace('value="a:2s"', 'value="a:9s"');
 
   expect(update(edited, `${twoGuests}\n${newAddress}`)).toBeUndefined();
+});
+
+/** Creates readers for guests that have these CIB files and are not running Pacemaker. */
+function createStoppedGuests(files: Readonly<Record<string, string | undefined>>): HostReaders {
+  const on = (name: string) => ({
+    name,
+    readFile: async () => (files[name] === undefined ? undefined : Buffer.from(files[name])),
+    read: async () => ({ code: 102, stdout: '', stderr: 'crm_mon: Connection to cluster failed' }),
+  });
+  return { on } as unknown as HostReaders;
+}
+
+test('a stopped cluster is updated on the nodes whose CIB file is intact', async () => {
+  const guests = 'guests: [a, b, c]';
+  const cib = buildCib(guests);
+  const step = ensureFenceDevicesUpdatedInCibFiles(...buildLab(`${guests}\n${newAddress}`));
+
+  const changes = await step.plan(createStoppedGuests({ a: cib.slice(0, 900), b: cib, c: undefined }));
+
+  expect(changes).toMatchObject([
+    { is: 'file', on: 'b' },
+    { is: 'command', on: 'b' },
+  ]);
+});
+
+test('the guests are not queried unless a fence daemon is about to be reconfigured', async () => {
+  const step = ensureFenceDevicesUpdatedInCluster(...buildLab(`${twoGuests}\n${newAddress}`), []);
+
+  expect(await step.plan({} as HostReaders)).toEqual([]);
 });
