@@ -6,10 +6,9 @@ import { otherRelease } from '../release.ts';
 /* One lab goes through an edit of each class (src/config/schema/edit-effects.ts). The tests run in order. */
 
 const { directory, start, lab, inGuest, write, changedByUp } = createProject();
-const settings = ['name: edits'];
 const fencing: { port?: number; address?: string } = {};
-const writeLab = (...extra: readonly string[]) =>
-  write('lab.yaml', [...settings, `fencing: ${JSON.stringify(fencing)}`, ...extra].join('\n'));
+const settings = { name: 'edits', fencing };
+const writeLab = (edit: object = {}) => write('lab.yaml', JSON.stringify({ ...settings, ...edit }));
 
 beforeAll(async () => {
   writeLab();
@@ -23,8 +22,8 @@ afterAll(async () => {
 });
 
 /** Checks that an edit is refused without side effects, then applies it with the commands from the hint. */
-async function applyRefusedEdit(setting: string, effect: string): Promise<void> {
-  writeLab(setting);
+async function applyRefusedEdit(edit: object, effect: string): Promise<void> {
+  writeLab(edit);
   const dryRun = await start('up', '--dry-run');
   const run = await start('up');
   for (const refusal of [dryRun, run])
@@ -34,7 +33,7 @@ async function applyRefusedEdit(setting: string, effect: string): Promise<void> 
   writeLab();
   expect(await changedByUp()).toEqual([]);
 
-  settings.push(setting);
+  Object.assign(settings, edit);
   writeLab();
   const [, first = '', second = ''] = /running: \S*lab (.*) && \S*lab (.*)/.exec(run.all) ?? [];
   await lab(...first.replace('destroy', 'destroy --yes').split(' '));
@@ -90,17 +89,24 @@ test('a node with a corrupt CIB file rejoins', async () => {
   expect(await changedByUp()).toEqual([]);
 });
 
+test('a new key path applies after a restart', async () => {
+  await applyRefusedEdit({ fencing: { ...fencing, key: '/etc/fencing/xvm.key' } }, 'requires a guest restart');
+
+  expect(await inGuest('molly', 'cibadmin --query --scope resources')).toContain('value="/etc/fencing/xvm.key"');
+  await expectConvergedWithFencing();
+});
+
 test('a new subnet applies after a restart, and the guests keep their data', async () => {
   await inGuest('molly', 'echo kept > /root/data');
 
-  await applyRefusedEdit('network: { subnet: 10.9.0.0/24 }', 'requires a guest restart');
+  await applyRefusedEdit({ network: { subnet: '10.9.0.0/24' } }, 'requires a guest restart');
 
   expect(await inGuest('molly', 'cat /root/data; ip -brief address')).toMatch(/^kept[^]* 10\.9\.0\.11\//);
   await expectConvergedWithFencing();
 });
 
 test('a new image path applies after a rebuild', async () => {
-  await applyRefusedEdit('image: { path: /srv/guests/default.img }', 'requires rebuilding the lab');
+  await applyRefusedEdit({ image: { path: '/srv/guests/default.img' } }, 'requires rebuilding the lab');
 
   expect(await lab('sandbox', 'ssh', '--', 'ls', '/srv/guests')).toContain('molly');
   await expectConvergedWithFencing();
@@ -108,7 +114,7 @@ test('a new image path applies after a rebuild', async () => {
 
 test('a rebuild is refused without starting a stopped sandbox', async () => {
   await lab('sandbox', 'down');
-  writeLab(`guests: { molly: { image: { install: { debian: ${otherRelease} } } }, frederick: {} }`);
+  writeLab({ guests: { molly: { image: { install: { debian: otherRelease } } }, frederick: {} } });
 
   for (const flags of [['--dry-run'], []])
     expect(await start('up', ...flags)).toMatchObject({
