@@ -10,7 +10,8 @@ import {
   XmlElement,
 } from './xml.ts';
 
-const cibPath = '/var/lib/pacemaker/cib/cib.xml';
+/** Where each node stores its copy of the CIB. */
+export const cibPath = '/var/lib/pacemaker/cib/cib.xml';
 const sections = ['configuration', 'crm_config', 'nodes', 'resources', 'constraints', 'status'] as const;
 
 export const isCibSection = (text: string): boolean => (sections as readonly string[]).includes(text);

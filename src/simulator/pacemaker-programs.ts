@@ -1,5 +1,5 @@
 import { fail, getopt, type ProgramHandler, succeed } from './call.ts';
-import { isCibSection } from './cib.ts';
+import { Cib, cibPath, isCibSection } from './cib.ts';
 import { findPacemakerCluster, findFencingNode, logFenceOperation } from './pacemaker-cluster.ts';
 import { renderCrmMonText, renderCrmMonXml } from './crm-mon.ts';
 import { fenceGuest } from './fence.ts';
@@ -40,6 +40,21 @@ const cibadmin: ProgramHandler = ({ world, machine, args, input, midway }) => {
   midway();
   cluster.cib.store(cluster.members);
   world.state.configured = Date.now();
+  return succeed();
+};
+
+/**
+ * `cibadmin --replace -o configuration --xml-file PATH` with `CIB_file` set to the node's own CIB file. It needs
+ * neither Pacemaker nor quorum, and does not affect other nodes.
+ */
+export const replaceConfigurationOnDisk: ProgramHandler = ({ machine, args: [path = ''], midway }) => {
+  const xml = machine.tree.readText(path);
+  if (xml === undefined || machine.tree.readText(cibPath) === undefined)
+    return fail(64, `cibadmin: not simulated without both ${path} and ${cibPath}`);
+  const cib = new Cib([machine], '', []);
+  cib.replace('configuration', xml);
+  midway();
+  cib.store([machine]);
   return succeed();
 };
 

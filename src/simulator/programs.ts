@@ -1,5 +1,6 @@
 import { copyPrograms } from './copy-programs.ts';
 import { UsageError, type ProgramCall, fail, type ProgramHandler, succeed, type ProgramResult } from './call.ts';
+import { cibPath } from './cib.ts';
 import { corosyncQuorumtool } from './corosync.ts';
 import { corosyncCfgtool, corosyncCmapctl } from './corosync-reload.ts';
 import { copyIntoImage, diskPrograms } from './disks.ts';
@@ -11,7 +12,7 @@ import { journalctl } from './journal.ts';
 import { readOnlyPrograms } from './read-only-programs.ts';
 import { mmdebstrap } from './mmdebstrap.ts';
 import { networkPrograms } from './network-programs.ts';
-import { pacemakerPrograms } from './pacemaker-programs.ts';
+import { pacemakerPrograms, replaceConfigurationOnDisk } from './pacemaker-programs.ts';
 import { isPackageInstalled, debianPackageByProgram, packagePrograms } from './packages.ts';
 import { cmp } from './raw-disk.ts';
 import { assertAllowedOnRhel5, NotAllowedError, runAsUserCommand } from './red-hat/assert-allowed.ts';
@@ -63,6 +64,8 @@ const shell: ProgramHandler = (call) => {
   // cibadmin with a file, followed by crm_verify(8) to explain a rejection.
   if (flag === '-c' && line.startsWith('cibadmin '))
     return runProgram(call, [...(line.split(' "$0"')[0] ?? '').split(' '), ...extra]);
+  if (flag === '-c' && line.startsWith(`CIB_file=${cibPath} cibadmin --replace -o configuration --xml-file "$0"`))
+    return replaceConfigurationOnDisk({ ...call, args: extra });
   if (flag === '-c' && line.endsWith('; exec "$@"')) return runProgram(call, extra.slice(1));
   return flag === '-c' && /^[\w./= -]+$/.test(line) && extra.length === 0
     ? runProgram(call, line.split(' '))

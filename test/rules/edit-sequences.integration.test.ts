@@ -125,3 +125,17 @@ test.each(sequences)('sequence %i keeps the contract: %s', async (_number, _titl
 
   for (const edit of drawn.edits) config = await applyEdit(cwd, config, edit);
 });
+
+test.each([{ 'fencing.address': '225.0.0.13' }, { 'fencing.port': 1230 }, { 'fencing.key': '/etc/cluster/dogs.key' }])(
+  "a stopped cluster's CIB files are updated before it starts: %j",
+  async (edit) => {
+    const cwd = await createLab('pacemaker', 'stopped');
+    writeConfig(cwd, buildLabConfig(edit, simulatedConfigs.xl));
+
+    const { reasons, changed } = await runUp(cwd);
+
+    expect(reasons).toEqual([]);
+    expect(changed).toContain('9.daemon-settings');
+    expect(changed).not.toContain('9.fencing');
+  },
+);
