@@ -56,6 +56,7 @@ function buildRequest(argv: Argv, timeoutMs: number, options: ShellCommandOption
 export class CommandShell {
   readonly #host: string;
   readonly #channel: HostChannel;
+  readonly #lock: string | undefined;
   readonly #child;
   readonly #token = randomBytes(12).toString('hex');
   #stdout = new CommandOutput(this.#token);
@@ -69,6 +70,7 @@ export class CommandShell {
   constructor(host: string, channel: HostChannel, lock?: string) {
     this.#host = host;
     this.#channel = channel;
+    this.#lock = lock;
     const child = startProgram(channel.wrap(['sh'], false, lock));
     this.#child = child;
     // During a command, the timer in `#waitUntil` keeps Node alive.
@@ -150,13 +152,19 @@ export class CommandShell {
     return createSshError(this.#host, this.#stderr.preamble, this.#child.exitCode ?? undefined);
   }
 
-  /** Returns a function that stops the current command through a new connection, as this one may be blocked. */
+  /**
+   * Returns a function that stops the current command through a new connection, as this one may be blocked.
+   * The stop script holds the work lock too: this shell exits with the command's main process, whose children may
+   * take longer to end.
+   */
   #createStopper(gracePeriodMs: number): CommandStopper {
     const identity = this.#stdout.reports.get('begin') ?? [];
     const argv = sh(stopScript, ...identity, String(Math.ceil(gracePeriodMs / 1000)));
     // The script is left running after the timeout, since it may yet get through.
-    return async (timeoutMs) =>
-      (await waitForProgram(startProgram(this.#channel.wrap(argv), { stdio: 'ignore' }), timeoutMs)) === 0;
+    return async (timeoutMs) => {
+      const script = startProgram(this.#channel.wrap(argv, false, this.#lock), { stdio: 'ignore' });
+      return (await waitForProgram(script, timeoutMs)) === 0;
+    };
   }
 
   /** Sends the empty line that starts the command, then any input that was not in the request. */

@@ -70,6 +70,26 @@ async function openSshTarget(options: readonly string[] = []) {
 const isWorkLockFree = async (lockFile: string) =>
   (await execa('flock', ['-n', `${lockFile}.work`, 'true'], { reject: false })).exitCode === 0;
 
+test.each([
+  { name: 'this machine', getChannel: () => localChannel },
+  { name: 'an SSH host', getChannel: () => ssh },
+  { name: 'a guest behind an SSH host', getChannel: () => createGuestChannel(ssh, login) },
+])('a cancelled command on $name holds the work lock until its last child has ended', async ({ getChannel }) => {
+  const target = await openTarget(getChannel());
+  onTestFinished(() => target.close());
+  const lockFile = (target.host.lockFile = join(directory, 'cancelled.lock'));
+  // The child ignores SIGTERM, so it outlives the main process. ssh would wait for it if it kept the output open.
+  const child = `sh -c 'trap "" TERM; echo $$ > child.pid; exec sleep 600' > /dev/null 2>&1`;
+  const running = target.run(`${child} & wait`, { gracePeriodMs: 2000 });
+  await target.waitForFile('child.pid');
+
+  target.host.kill();
+  await expect.poll(() => isWorkLockFree(lockFile), { timeout: 60_000 }).toBe(true);
+
+  expect(await target.isRunning('child.pid')).toBe(false);
+  expect(await running).toMatchObject({ ending: 'cancelled' });
+});
+
 describe('over SSH', () => {
   test('a change that times out has run once, has ended, and releases the work lock', async () => {
     const { target } = await openSshTarget();
