@@ -101,8 +101,10 @@ export async function assessStep(step: Step, readContext: ReadContext): Promise<
     const readers = createStepReaders(step, readContext);
     // Verifications have `run`; tasks have `plan`.
     if ('run' in step) {
-      const evidence = await readContext.evidenceStore.evidence(step.id, await step.basis(readers));
-      return evidence?.passed ? { is: 'met', changes: [] } : { is: 'change', changes: expandChanges(step.changes) };
+      const [isProbeOk, basis] = await Promise.all([step.probe?.(readers) ?? true, step.basis(readers)]);
+      const evidence = await readContext.evidenceStore.evidence(step.id, basis);
+      if (isProbeOk && evidence?.passed) return { is: 'met', changes: [] };
+      return { is: 'change', changes: expandChanges(step.changes) };
     }
     const changes = expandChanges(await step.plan(readers));
     return { is: changes.every(isNotice) ? 'met' : 'change', changes };

@@ -242,6 +242,18 @@ describe('a verification', () => {
     expect(explain).not.toHaveBeenCalled();
   });
 
+  test('that has passed runs again only while its probe fails', async () => {
+    let isProbeOk = true;
+    const { options, steps } = createEngineHarness([createFakeVerification({ probe: async () => isProbeOk })]);
+
+    for (const result of [true, true, false, true]) {
+      isProbeOk = result;
+      await executeRun(options);
+    }
+
+    expect(steps.map(({ verdict }) => verdict)).toEqual(['change', 'met', 'change', 'met']);
+  });
+
   test('that fails is reported with the tail of its transcript on every run', async () => {
     const { options, steps } = createEngineHarness([createFakeVerification({ run: async () => failed })]);
 

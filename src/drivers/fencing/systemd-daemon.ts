@@ -1,10 +1,8 @@
-import { randomUUID } from 'node:crypto';
 import { chapterIds } from '../../model/ids.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import { createRerunChaptersFix } from '../../doctor/checks/check.ts';
 import type { HostReader } from '../../model/host.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
-import type { HostReaders, Verification } from '../../model/step.ts';
 import { type FenceDaemonInfo, requestDeniedCause, isFenceRequestDenied } from './diagnose-request.ts';
 import { fenceXvmArgv, buildFenceXvmRequest, runFenceXvm, fenceXvmDescription, fenceXvmAgent } from './fence-xvm.ts';
 import { applyFenceAgentOverrides, type FencingDriver, type FenceGuestPair } from './fencing-driver.ts';
@@ -58,29 +56,21 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
     test,
     verifyPath(lab, pair, nullRequest) {
       const verification = verifyFencePath(lab, pair, nullRequest, { test, files: daemon.files });
-      return { ...verification, basis: (readers) => readBasisIfResponsive(verification, readers, lab, pair) };
+      return { ...verification, probe: (readers) => isDaemonResponding(readers.host, lab, pair) };
     },
   } satisfies Partial<FencingDriver>;
 }
 
 /**
- * Returns a verification's basis if the daemon still responds to the guest. Otherwise returns a random value, which
- * forces the verification to rerun and find the cause.
- *
- * File checksums cannot reveal a new firewall rule or a hung daemon. A response takes 10 ms in a container.
+ * Whether the daemon responds to the guest. File checksums cannot reveal a new firewall rule or a hung daemon.
+ * A response takes 10 ms in a container.
  */
-async function readBasisIfResponsive(
-  verification: Verification,
-  readers: HostReaders,
-  lab: LabOnHost,
-  { at }: FenceGuestPair,
-): Promise<string> {
+async function isDaemonResponding(guest: HostReader, lab: LabOnHost, { at }: FenceGuestPair): Promise<boolean> {
   // Each guest queries a different target, because fence_virtd drops the second of two identical requests sent in
   // the same microsecond.
-  const statusRequest = readers.host.read(['timeout', '10', ...fenceXvmArgv(lab, '-o', 'status', '-H', at.name)]);
-  const [basis, { code }] = await Promise.all([verification.basis(readers), statusRequest]);
+  const { code } = await guest.read(['timeout', '10', ...fenceXvmArgv(lab, '-o', 'status', '-H', at.name)]);
   // Exit code 2 means that the target is powered off.
-  return code === 0 || code === 2 ? basis : randomUUID();
+  return code === 0 || code === 2;
 }
 
 const notListedCause = ({ name }: FenceDaemonInfo, guest: string) => ({

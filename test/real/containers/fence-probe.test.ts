@@ -1,0 +1,25 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createProject } from '../project.ts';
+
+/* `lab up` probes the fence daemon to decide whether an earlier fence test still holds. */
+
+const project = createProject();
+const dropRule = 'INPUT -p udp --dport 1229 -j DROP';
+
+beforeAll(async () => {
+  project.write('lab.yaml', 'name: probe\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\n');
+  await project.lab('up');
+});
+afterAll(() => project.start('destroy', '--yes'));
+
+test('a fence test that passes after its probe has failed is not repeated by the next run', async () => {
+  await project.inGuest('host', `iptables -I ${dropRule}`);
+  const changing = project.changedByUp();
+  const findNullRequest = () => project.inGuest('molly', `pgrep -f '^fence_xvm .*-o null' || true`);
+  await expect.poll(findNullRequest, { timeout: 120_000 }).not.toBe('');
+
+  await project.inGuest('host', `iptables -D ${dropRule}`);
+
+  expect(await changing).toEqual([expect.stringMatching(/^8\./)]);
+  expect(await project.changedByUp()).toEqual([]);
+});
