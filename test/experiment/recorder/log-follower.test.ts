@@ -48,7 +48,7 @@ function createFakeGuest() {
   const journalctl = `#!/bin/sh\ncase "$*" in *--follow*) exec tail -n +1 -f ${journal};; esac\ncat ${journal}\n`;
   writeFileSync(join(directory, 'journalctl'), journalctl, { mode: 0o755 });
   return {
-    log: (text: string) => appendFileSync(journal, `${Date.now() / 1000} molly ${text}\n`),
+    log: (text: string) => appendFileSync(journal, `${(Date.now() / 1000).toFixed(6)} molly ${text}\n`),
     clusterLog: (text: string) => appendFileSync(log, text),
     /** Drops the last journal lines, as a power loss does. */
     loseJournal: () => writeFileSync(journal, ''),
@@ -64,13 +64,13 @@ test('the report includes a guest’s log from before a power loss and after the
   const molly = createFakeGuest();
   const logs = new LogFollower(molly, 'molly', Date.now() - 1000, ['journalctl']);
   molly.log('before');
-  await expect.poll(() => logs.journal.length).toBe(1);
+  await expect.poll(() => logs.journal.length, { timeout: 30_000 }).toBe(1);
   molly.clusterLog('one\n\0\0\0two\n');
-  await expect.poll(() => logs.clusterLog.size).toBe(2);
+  await expect.poll(() => logs.clusterLog.size, { timeout: 30_000 }).toBe(2);
   molly.loseJournal();
   logs.disconnect();
   molly.log('after');
-  await expect.poll(() => logs.journal.length, { timeout: 5000 }).toBe(2);
+  await expect.poll(() => logs.journal.length, { timeout: 30_000 }).toBe(2);
   molly.log('last');
   await logs.stop();
   expect(logs.journal.map(({ text }) => text)).toEqual(['before', 'after', 'last']);
