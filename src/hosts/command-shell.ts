@@ -153,9 +153,9 @@ export class CommandShell {
   }
 
   /**
-   * Returns a function that stops the current command through a new connection, as this one may be blocked.
-   * The stop script holds the work lock too: this shell exits with the command's main process, whose children may
-   * take longer to end.
+   * Returns a function that stops the current command over a new connection, because unread input may block this one.
+   * The stop script also takes the work lock. Otherwise the lock would be released as soon as the command's main
+   * process exits, while its children may still be running.
    */
   #createStopper(gracePeriodMs: number): CommandStopper {
     const identity = this.#stdout.reports.get('begin') ?? [];

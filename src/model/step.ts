@@ -117,7 +117,7 @@ export interface Verification extends StepMetadata {
   readonly changes: readonly Change[];
   /** Returns a digest of everything the result depends on. The verification is rerun when the digest changes. */
   basis(readers: HostReaders): Promise<string>;
-  /** A quick check for faults that `basis` cannot reveal. If it returns false, the verification is rerun. */
+  /** A quick health check. If it returns false, the verification is rerun even if `basis` has not changed. */
   probe?(readers: HostReaders): Promise<boolean>;
   /** @param onProgress - shows what the verification is waiting for */
   run(host: (name: HostName) => Host, readers: HostReaders, onProgress?: (text: string) => void): Promise<Evidence>;

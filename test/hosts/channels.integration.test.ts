@@ -78,7 +78,7 @@ test.each([
   const target = await openTarget(getChannel());
   onTestFinished(() => target.close());
   const lockFile = (target.host.lockFile = join(directory, 'cancelled.lock'));
-  // The child ignores SIGTERM, so it outlives the main process. ssh would wait for it if it kept the output open.
+  // The child ignores SIGTERM, so it outlives the main process. Its output is redirected so that ssh can exit first.
   const child = `sh -c 'trap "" TERM; echo $$ > child.pid; exec sleep 600' > /dev/null 2>&1`;
   const running = target.run(`${child} & wait`, { gracePeriodMs: 2000 });
   await target.waitForFile('child.pid');

@@ -62,8 +62,8 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
 }
 
 /**
- * Whether the daemon responds to the guest. File checksums cannot reveal a new firewall rule or a hung daemon.
- * A response takes 10 ms in a container.
+ * Whether the fence daemon answers a status request from the guest. This detects problems that change no file, such
+ * as a new firewall rule or a hung daemon. A response takes 10 ms in a container.
  */
 async function isDaemonResponding(guest: HostReader, lab: LabOnHost, { at }: FenceGuestPair): Promise<boolean> {
   // Each guest queries a different target, because fence_virtd drops the second of two identical requests sent in
