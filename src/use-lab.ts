@@ -1,7 +1,7 @@
 import { createLabHandle, type LabHandle, type LabOptions, createLibrarySession } from './open-lab.ts';
-import type { ExperimentRunner } from './experiment/experiment.ts';
-import { recordExternalTest } from './experiment/scenarios/external-test.ts';
-import { saveLogsOnStartFailure } from './experiment/report/saved-logs.ts';
+import type { ExperimentRunner } from './experiment/run/experiment.ts';
+import { recordExternalTest } from './experiment/test-runner/external-test.ts';
+import { saveLogsOnStartFailure } from './experiment/run/saved-logs.ts';
 
 /** Options for `useLab`. */
 export interface UseLabOptions extends LabOptions {

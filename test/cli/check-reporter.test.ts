@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
 import { createTextCheckView } from '../../src/cli/reporters/check.ts';
 import type { CoverageGap, ResourceCheckStartEvent } from '../../src/experiment/check/check-run.ts';
-import { renderCheckJunit } from '../../src/experiment/check/junit.ts';
+import { renderCheckJunit } from '../../src/experiment/check/check-junit.ts';
 import { ResultCollector } from '../../src/experiment/check/result-collector.ts';
-import type { ExperimentRunner } from '../../src/experiment/experiment.ts';
-import type { CheckRecording, ScenarioRecord } from '../../src/experiment/verdict/record.ts';
+import type { ExperimentRunner } from '../../src/experiment/run/experiment.ts';
+import type { CheckRecording, ScenarioRecord } from '../../src/experiment/history/record.ts';
 import { findElement, getChildElements, parseXml } from '../../src/formats/xml.ts';
-import { simulateFault } from '../experiment/failover/scripted-history.ts';
+import { simulateFault } from '../experiment/verdict/scripted-history.ts';
 import { buildMeasuredRecord } from '../experiment/verdict/measured-record.ts';
 import { buildRecord, buildViolation, judgeRecords } from '../experiment/verdict/records.ts';
 

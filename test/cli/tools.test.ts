@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { awaitExitCode } from '../../src/cli/remote-shell.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
-import { renderTestHostsFile } from '../../src/experiment/test-environment.ts';
+import { renderTestHostsFile } from '../../src/experiment/programs/test-environment.ts';
 import { startProgram } from '../../src/hosts/programs.ts';
 import { removeLocalLabState, journalPath, linkSshDirectory, sshDirectoryPath } from '../../src/labs/registry.ts';
 import { getLabStateDirectory } from '../../src/sandbox/machines.ts';

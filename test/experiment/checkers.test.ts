@@ -1,10 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { findLostWrites } from '../../src/experiment/checkers/lost-writes.ts';
-import { listClientCheckers } from '../../src/experiment/checkers/client-checkers.ts';
-import { findActiveInstanceOverlaps } from '../../src/experiment/checkers/single-active.ts';
-import { type FenceTestBootIds, createFencedGuestsChecker } from '../../src/experiment/checkers/fenced-guests.ts';
-import type { ClientOperation } from '../../src/experiment/clients/start-clients.ts';
+import { findLostWrites } from '../../src/experiment/verdict/checkers/lost-writes.ts';
+import { listClientCheckers } from '../../src/experiment/verdict/checkers/client-checkers.ts';
+import { findActiveInstanceOverlaps } from '../../src/experiment/verdict/checkers/single-active.ts';
+import {
+  type FenceTestBootIds,
+  createFencedGuestsChecker,
+} from '../../src/experiment/verdict/checkers/fenced-guests.ts';
 import { readOperation, markUnanswered, runClientCheckers, writeOperation } from './client-operations.ts';
+import type { ClientOperation } from '../../src/experiment/history/requests.ts';
 
 const sevenValues = [1, 2, 3, 4, 5, 6, 7];
 

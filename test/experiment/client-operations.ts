@@ -1,5 +1,5 @@
-import { listClientCheckers } from '../../src/experiment/checkers/client-checkers.ts';
-import type { ClientOperation } from '../../src/experiment/clients/start-clients.ts';
+import { listClientCheckers } from '../../src/experiment/verdict/checkers/client-checkers.ts';
+import type { ClientOperation } from '../../src/experiment/history/requests.ts';
 
 /** An acknowledged write. Times are in milliseconds. */
 export const writeOperation = (number: number, from: number, to: number, instance = ''): ClientOperation => ({

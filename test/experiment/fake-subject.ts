@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Testbed } from '../../src/experiment/run.ts';
+import type { Testbed } from '../../src/experiment/run/run-experiment.ts';
 import type { ExperimentReportInput } from '../../src/experiment/report/data.ts';
-import type { TimedClusterEvent } from '../../src/experiment/report/events.ts';
+import type { TimedClusterEvent } from '../../src/experiment/history/events.ts';
 import { createTempDirectory } from '../cli/process.ts';
 
 /**

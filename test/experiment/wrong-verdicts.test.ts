@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { parseAcceptedRisks } from '../../src/experiment/check/exemptions.ts';
-import { deriveServiceEndpoints } from '../../src/experiment/failover/endpoints.ts';
+import { deriveServiceEndpoints } from '../../src/experiment/observer/endpoints.ts';
 import { parseServiceLab } from '../drivers/clusters/service-fixture.ts';
 import { markUnanswered, readOperation, writeOperation } from './client-operations.ts';
 import { groupXml, orderXml, parseCibResources, primitiveXml, unitXml, virtualIpXml } from './clusters/cib-fixture.ts';
-import { buildGuestFacts, buildSocket } from './failover/network-facts.ts';
+import { buildGuestFacts, buildSocket } from './observer/network-facts.ts';
 import {
   buildFailedAction,
   promotableWeb,
   simulateFault,
   simulatePeriods,
   webClone,
-} from './failover/scripted-history.ts';
+} from './verdict/scripted-history.ts';
 import { buildRecord, buildViolation, exempt, judgeHistory, judgeRecord, listResults } from './verdict/records.ts';
 
 /* Verdicts that depend on the checkers, the exemptions and the policy working together. */

@@ -3,7 +3,6 @@ export default {
   mutate: [
     'src/engine/*.ts',
     'src/drivers/clusters/**/quorum.ts',
-    'src/experiment/checkers/*.ts',
     'src/experiment/fence-tests/shared-disk.ts',
     'src/experiment/verdict/*.ts',
     'src/experiment/verdict/checkers/*.ts',

@@ -13,8 +13,8 @@ export default defineConfig({
       'test/engine/*.test.ts',
       'test/drivers/clusters/quorum.test.ts',
       'test/experiment/checkers.test.ts',
-      'test/experiment/outages.test.ts',
-      'test/experiment/shared-disk.test.ts',
+      'test/experiment/fence-tests/shared-disk.test.ts',
+      'test/experiment/report/wording.test.ts',
       'test/experiment/verdict/*.test.ts',
     ],
     // Too slow to repeat for each mutant.

@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { agentScenarios, clusterScenarios, serviceScenarios } from '../../src/experiment/check/scenarios/all.ts';
+import { agentScenarios } from '../../src/experiment/check/scenarios/all.ts';
 import { faultsByName } from '../../src/experiment/faults/all.ts';
 import type { Fault } from '../../src/experiment/faults/fault.ts';
 import { renderCommandSections } from './commands.ts';
 import { renderKeySections } from './keys.ts';
 import { inlineCode, markdownTable } from './markdown.ts';
+import { clusterScenarios } from '../../src/experiment/check/scenarios/cluster.ts';
+import { serviceScenarios } from '../../src/experiment/check/scenarios/service.ts';
 
 /* Parts of docs/reference/ are generated from the code, between `<!-- generated: NAME -->` and `<!-- end -->`. */
 

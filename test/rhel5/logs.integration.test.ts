@@ -1,10 +1,10 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { buildJournalArgv } from '../../src/experiment/recorder/journal-command.ts';
-import { LogFollower } from '../../src/experiment/recorder/log-follower.ts';
-import serverLogsScript from '../../src/experiment/recorder/server-logs.sh';
-import versionsScript from '../../src/experiment/recorder/versions.sh';
+import { buildJournalArgv } from '../../src/experiment/observer/logs/journal-command.ts';
+import { LogFollower } from '../../src/experiment/observer/logs/log-follower.ts';
+import serverLogsScript from '../../src/experiment/observer/logs/server-logs.sh';
+import versionsScript from '../../src/experiment/run/versions.sh';
 import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
 import { createTempDirectory } from '../cli/process.ts';
@@ -35,7 +35,7 @@ function createMachine(messages: string) {
   return { directory, relocate, run: (argv: Argv) => host.run(relocate(argv)) };
 }
 
-describe('experiment/recorder/read-syslog.pl', () => {
+describe('experiment/observer/logs/read-syslog.pl', () => {
   const lastYear = now - 340 * 24 * hourSeconds;
   const messages =
     formatSyslogLine(lastYear, 'kernel: Linux version 2.6.18') +
@@ -72,7 +72,7 @@ describe('experiment/recorder/read-syslog.pl', () => {
   });
 });
 
-describe('experiment/recorder/follow-logs.sh', () => {
+describe('experiment/observer/logs/follow-logs.sh', () => {
   test('new lines are followed, and no process is left behind', async () => {
     const { directory, relocate } = createMachine(formatSyslogLine(now - hourSeconds, 'old: line'));
     const hosts = { argv: async (_: string, argv: Argv) => channel.wrap(relocate(argv)) };
@@ -88,7 +88,7 @@ describe('experiment/recorder/follow-logs.sh', () => {
   });
 });
 
-describe('experiment/recorder/server-logs.sh and experiment/recorder/versions.sh', () => {
+describe('experiment/observer/logs/server-logs.sh and experiment/run/versions.sh', () => {
   test('the saved logs include the listening ports and the log files', async () => {
     const { directory, run } = createMachine('a message\n');
 

@@ -7,9 +7,9 @@ import { allowedScripts } from '../../src/simulator/red-hat/allow-list.ts';
 const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'runs on the machine that runs lab': [
     'cli/',
-    'experiment/log-call.sh',
-    'experiment/subreaper.py',
-    'experiment/test-runner/',
+    'experiment/programs/log-call.sh',
+    'experiment/run/hold-test-lock.sh',
+    'experiment/run/kill-marked-processes.sh',
     'hosts/filter-login-output.sh',
     'hosts/send-heartbeats.sh',
   ],
@@ -44,8 +44,10 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
     'experiment/clients/',
     'experiment/clusters/pacemaker/',
     'experiment/clusters/service/',
-    'experiment/evidence/',
-    'experiment/failover/',
+    'experiment/observer/evidence/',
+    'experiment/observer/list-listeners.sh',
+    'experiment/observer/list-processes.sh',
+    'experiment/observer/watch-changes.sh',
     'util/run-isolated.sh',
   ],
   'needs systemd or unshare(1) on the host': [

@@ -31,11 +31,11 @@ test("only the listed source files modify the user's machine directly", () => {
         'cli/commands/init',
         'cli/install-prompt',
       ],
-      ...['experiment/test-runner/run-tests', 'experiment/check/run-check', 'experiment/scenarios/random-faults'],
+      ...['experiment/test-runner/run-tests', 'experiment/check/run-check', 'experiment/random-faults/random-faults'],
       'experiment/clients/user-clients',
       // These write only to lab's state directory.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
-      ...['experiment/recorder/recorder', 'experiment/test-environment', 'cli/compile-cache'],
+      ...['experiment/run/recording', 'experiment/programs/test-environment', 'cli/compile-cache'],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

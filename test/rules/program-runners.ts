@@ -7,9 +7,9 @@ import { assertGuestProgramsRunnable } from '../../src/context/guest-programs.ts
 import { healthCheckArgv } from '../../src/drivers/clusters/service/health.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { resolveClientConfig } from '../../src/experiment/clients/client-options.ts';
-import { assertRunnableProgram, runUserProgram } from '../../src/experiment/run-program.ts';
-import { Subreaper } from '../../src/experiment/subreaper.ts';
-import { omitProxyVariables } from '../../src/experiment/test-environment.ts';
+import { assertRunnableProgram, runUserProgram } from '../../src/experiment/programs/run-program.ts';
+import { Subreaper } from '../../src/experiment/check/agents/subreaper.ts';
+import { omitProxyVariables } from '../../src/experiment/programs/test-environment.ts';
 import { getErrorMessage } from '../../src/model/errors.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { userScriptArgv } from '../../src/steps/user-script.ts';

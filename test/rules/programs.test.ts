@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { assertRunnableProgram, runUserProgram } from '../../src/experiment/run-program.ts';
+import { assertRunnableProgram, runUserProgram } from '../../src/experiment/programs/run-program.ts';
 import { discoverTests } from '../../src/experiment/test-runner/runs.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { userScriptArgv } from '../../src/steps/user-script.ts';

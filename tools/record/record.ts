@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import type { FaultHistory } from '../../src/experiment/failover/history.ts';
-import { summarizeHistory } from '../../src/experiment/verdict/render/findings.ts';
+import type { FaultHistory } from '../../src/experiment/history/fault-history.ts';
+import { summarizeHistory } from '../../src/experiment/report/wording/findings.ts';
 import { CheckedLab } from '../../test/real/containers/checked-lab.ts';
 import { FaultyLab } from '../../test/real/containers/faulty/faulty-lab.ts';
 import { misconfigurations } from './misconfigurations.ts';
@@ -14,7 +14,7 @@ import { readPatchedSetup, readSetupFiles, setupMisconfigurations, setups } from
  * If a lab does not produce its expected verdict, the old recording is kept and this tool fails.
  */
 
-const histories = 'test/experiment/failover/histories';
+const histories = 'test/experiment/verdict/histories';
 
 /** Saves the check's last history with the given verdict as VERDICT-NAME.json. */
 function saveHistory(lab: CheckedLab, name: string, verdict: 'passed' | 'failed'): void {

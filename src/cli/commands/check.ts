@@ -1,12 +1,6 @@
 import { appendLabSelectionFlags } from '../../context/session.ts';
 import { runLabCheck } from '../../experiment/check/run-check.ts';
-import {
-  agentScenarioGroupName,
-  agentScenarios,
-  clusterScenarios,
-  risksScenarioName,
-  serviceScenarios,
-} from '../../experiment/check/scenarios/all.ts';
+import { agentScenarioGroupName, agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
@@ -20,7 +14,9 @@ import {
 import { createTextCheckView, createJsonCheckView } from '../reporters/check.ts';
 import { createTerminalSession } from '../session.ts';
 import { wrapToTerminal } from '../layout.ts';
-import { saveLogsOnStartFailure } from '../../experiment/report/saved-logs.ts';
+import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
+import { clusterScenarios } from '../../experiment/check/scenarios/cluster.ts';
+import { serviceScenarios } from '../../experiment/check/scenarios/service.ts';
 
 interface Options extends CommonCliOptions, ClientOptions {
   readonly only?: readonly string[];

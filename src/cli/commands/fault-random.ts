@@ -1,7 +1,7 @@
 import { appendLabSelectionFlags } from '../../context/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
-import type { FaultCommandArgs } from '../../experiment/failover/run-fault-test.ts';
-import type { FaultSequenceResult } from '../../experiment/scenarios/random-faults.ts';
+import type { FaultCommandArgs } from '../../experiment/run/run-fault-test.ts';
+import type { FaultSequenceResult } from '../../experiment/random-faults/random-faults.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
@@ -67,7 +67,7 @@ Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input.`)
   .description('inject the given faults in order and run the same checks as lab fault random')
   .argument('<fault...>', "one quoted argument per fault, e.g. 'power molly'")
   .action(async (faults: readonly string[], _: unknown, invoked: { optsWithGlobals(): Options }) => {
-    const { replayFaults } = await import('../../experiment/scenarios/random-faults.ts');
+    const { replayFaults } = await import('../../experiment/random-faults/random-faults.ts');
     const options = invoked.optsWithGlobals();
     const session = createTerminalSession(options);
     const command = formatRerunCommand(['replay', ...toClientCliArgs(options), ...faults], options);
@@ -104,7 +104,7 @@ function printVerdict({ violations, injected, skipped, clientSummary, report }: 
 
 async function run(options: Options): Promise<void> {
   // Loaded lazily because the other fault subcommands do not need it.
-  const { runRandomFaults } = await import('../../experiment/scenarios/random-faults.ts');
+  const { runRandomFaults } = await import('../../experiment/random-faults/random-faults.ts');
   const session = createTerminalSession(options);
   const lengthArgs = [
     ...(options.faults === undefined ? [] : ['--faults', String(options.faults)]),

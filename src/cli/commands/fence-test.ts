@@ -3,7 +3,7 @@ import { runNoOpFenceTest } from '../../api/fence-test.ts';
 import type { CommonRunOptions } from '../../context/run.ts';
 import { isLiveFenceTestRequested, type FenceScenarioOptions } from '../../experiment/fence-tests/select-scenario.ts';
 import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-tests/run-fence-test.ts';
-import { faultNameByCrashMethod } from '../../experiment/scenarios/crash.ts';
+import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {

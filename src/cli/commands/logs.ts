@@ -10,9 +10,9 @@ import {
   maxJournalLines,
   readJournals,
   formatLogEntry,
-} from '../../experiment/recorder/logs.ts';
-import type { ReportLogEntry } from '../../experiment/report/log-entry.ts';
-import { prepareLogsDirectory, saveLogBundle } from '../../experiment/report/saved-logs.ts';
+} from '../../experiment/observer/logs/logs.ts';
+import type { ReportLogEntry } from '../../experiment/history/log-entry.ts';
+import { prepareLogsDirectory, saveLogBundle } from '../../experiment/run/saved-logs.ts';
 import { redactSecrets } from '../../util/redact-secrets.ts';
 import { createStdoutClosedSignal } from '../exit.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';

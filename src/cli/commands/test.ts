@@ -2,8 +2,8 @@ import { createInterface } from 'node:readline';
 import { Option } from 'commander';
 import { emitNotice, appendLabSelectionFlags } from '../../context/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
-import type { ExperimentRunner } from '../../experiment/experiment.ts';
-import { recordExternalTest } from '../../experiment/scenarios/external-test.ts';
+import type { ExperimentRunner } from '../../experiment/run/experiment.ts';
+import { recordExternalTest } from '../../experiment/test-runner/external-test.ts';
 import {
   parseShardOption,
   type TestRun,
@@ -28,7 +28,7 @@ import {
 import { createTestResultsView } from '../reporters/tests.ts';
 import { createTerminalSession } from '../session.ts';
 import { findTestDirectory } from '../test-directory.ts';
-import { saveLogsOnStartFailure } from '../../experiment/report/saved-logs.ts';
+import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 
 interface Options
   extends CommonCliOptions, TestRunSelection, ClientOptions, Pick<TestRunnerOptions, 'within' | 'keep' | 'junit'> {

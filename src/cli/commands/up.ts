@@ -16,7 +16,7 @@ import {
   collectOptionValues,
 } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { saveLogsOnStartFailure } from '../../experiment/report/saved-logs.ts';
+import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { InstallMethodMissingError } from '../../context/install-method.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {

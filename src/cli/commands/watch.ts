@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ClientOptions } from '../../experiment/clients/client-options.ts';
-import { watchCluster } from '../../experiment/scenarios/watch.ts';
-import { describeClusterEvent, type TimedClusterEvent } from '../../experiment/report/events.ts';
+import { watchCluster } from '../../experiment/watch/watch.ts';
+import { describeClusterEvent, type TimedClusterEvent } from '../../experiment/history/events.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions, addClientOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { createStdoutClosedSignal } from '../exit.ts';

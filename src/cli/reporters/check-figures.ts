@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { ResourceCheckStartEvent } from '../../experiment/check/check-run.ts';
 import type { ScenarioFigures } from '../../experiment/verdict/measure.ts';
-import { type FigureColumn, figureColumns } from '../../experiment/verdict/render/figures.ts';
-import type { ScenarioResult } from '../../experiment/verdict/render/results.ts';
+import { type FigureColumn, figureColumns } from '../../experiment/report/wording/figures.ts';
+import type { ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { formatElapsed, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
 

@@ -1,7 +1,7 @@
 import type { CheckListener, CoverageGap } from '../../experiment/check/check-run.ts';
 import type { LabCheckSummary } from '../../experiment/check/run-check.ts';
-import { getStableScenarioName } from '../../experiment/check/scenario-aliases.ts';
-import { listResultDetails, type ScenarioResult } from '../../experiment/verdict/render/results.ts';
+import { getStableScenarioName } from '../../experiment/history/scenario-aliases.ts';
+import { listResultDetails, type ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
 import { waitProgressLine } from '../progress-line.ts';

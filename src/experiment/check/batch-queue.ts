@@ -1,14 +1,16 @@
 import { listGuestsWhereActive } from '../clusters/instances.ts';
 import { type ClusterService, groupIntoServices } from '../clusters/services.ts';
-import { formatServiceEndpoint } from '../failover/endpoints.ts';
+import { formatServiceEndpoint } from '../observer/endpoints.ts';
 import { getFaultByName } from '../faults/all.ts';
-import { testAgents } from './test-agents.ts';
+import { testAgents } from './agents/test-agents.ts';
 import { ClusterScenarioRunner, listScenarioTargets } from './cluster-scenario-runner.ts';
 import { listProbeTargets } from './probe-targets.ts';
 import type { SelectedResource, CheckRun, ResourceCheckStartEvent } from './check-run.ts';
 import { createOrderedListenerFactory, type OrderedListener } from './ordered-listener.ts';
 import type { ClusterScenario } from './scenario.ts';
-import { agentScenarios, clusterScenarios, serviceScenarios } from './scenarios/all.ts';
+import { agentScenarios } from './scenarios/all.ts';
+import { clusterScenarios } from './scenarios/cluster.ts';
+import { serviceScenarios } from './scenarios/service.ts';
 
 type NamedScenario = readonly [name: string, scenario: ClusterScenario];
 

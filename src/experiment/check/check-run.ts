@@ -4,16 +4,17 @@ import { pollIgnoringFailures } from '../../util/poll.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
-import type { CandidateFix, FailoverSettings, TopLevelResource } from '../clusters/inspection.ts';
-import type { ExperimentRunner } from '../experiment.ts';
-import type { LabCheckpoint } from '../failover/checkpoint.ts';
-import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
-import { HistoryRecorder } from '../failover/history-recorder.ts';
+import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
+import type { ExperimentRunner } from '../run/experiment.ts';
+import type { LabCheckpoint } from '../run/checkpoint.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import { HistoryRecorder } from '../run/history-recorder.ts';
 import { judgeScenario, type ScenarioOutcome } from '../verdict/policy.ts';
-import type { PolicySettings, ScenarioRecord } from '../verdict/record.ts';
-import type { ScenarioResult } from '../verdict/render/results.ts';
-import type { WorkerCluster } from '../worker-clusters.ts';
+import type { PolicySettings, ScenarioRecord } from '../history/record.ts';
+import type { ScenarioResult } from '../report/wording/results.ts';
+import type { WorkerCluster } from '../run/worker-clusters.ts';
 import { agentScenarioGroupName, agentScenarios, initialHealthScenarioName } from './scenarios/all.ts';
+import type { FailoverSettings } from '../history/cluster-state.ts';
 
 /** Emitted when `lab check` starts on a service. */
 export interface ResourceCheckStartEvent {

@@ -1,9 +1,9 @@
 import type { Lab } from '../../config/lab.ts';
 import { invalidInput } from '../../model/errors.ts';
 import type { PrimitiveResource } from '../clusters/inspection.ts';
-import type { Exemption } from '../verdict/record.ts';
-import { violationCategories, type ViolationType } from '../verdict/violation.ts';
-import { resolveScenarioAlias } from './scenario-aliases.ts';
+import type { Exemption } from '../history/record.ts';
+import { violationCategories, type ViolationType } from '../history/violation.ts';
+import { resolveScenarioAlias } from '../history/scenario-aliases.ts';
 import { agentScenarioGroupName, agentScenarios, listScenarioNames } from './scenarios/all.ts';
 
 /** The violation types that `cluster.accept` may name. Missing data can never be accepted. */

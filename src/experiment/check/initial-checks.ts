@@ -1,14 +1,14 @@
 import { filterLabToNodes } from '../../config/nodes.ts';
-import { listServiceResourceIds } from '../clusters/expectation.ts';
-import { missingColocationCause } from '../evidence/cluster.ts';
-import { collectStartupEvidence } from '../evidence/collect.ts';
-import { describeExpectation } from '../failover/expectations.ts';
+import { listServiceResourceIds } from '../history/expectation.ts';
+import { missingColocationCause } from '../observer/evidence/cluster.ts';
+import { collectStartupEvidence } from '../observer/evidence/collect.ts';
+import { describeExpectation } from '../observer/expectations.ts';
 import { joinWithAnd } from '../../util/text.ts';
-import type { FailureEvidence } from '../verdict/evidence.ts';
+import type { FailureEvidence } from '../history/evidence.ts';
 import type { ScenarioOutcome } from '../verdict/policy.ts';
-import { describeCauses } from '../verdict/render/findings.ts';
-import type { ScenarioRecord } from '../verdict/record.ts';
-import type { Violation } from '../verdict/violation.ts';
+import { describeCauses } from '../report/wording/findings.ts';
+import type { ScenarioRecord } from '../history/record.ts';
+import type { Violation } from '../history/violation.ts';
 import { listProbedEndpoints } from './batch-queue.ts';
 import { findFixForFailure, toSuggestedFix } from './find-fix.ts';
 import type { TopLevelResource, ConfigRisk } from '../clusters/inspection.ts';
@@ -16,11 +16,11 @@ import { getDrivers } from '../../drivers/index.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
-import { establishBaseline } from '../failover/baseline.ts';
-import { canJoinLabNetwork } from '../test-environment.ts';
+import { establishBaseline } from '../run/baseline.ts';
+import { canJoinLabNetwork } from '../programs/test-environment.ts';
 import type { CheckRun } from './check-run.ts';
 import { initialHealthScenarioName, risksScenarioName } from './scenarios/all.ts';
-import { findAgentErrorLines } from '../report/error-lines.ts';
+import { findAgentErrorLines } from '../history/error-lines.ts';
 
 /* The checks that `lab check` runs before injecting any fault. */
 

@@ -1,5 +1,5 @@
 import type { ClusterService } from '../clusters/services.ts';
-import type { ServiceEndpoint } from '../failover/endpoints.ts';
+import type { ServiceEndpoint } from '../observer/endpoints.ts';
 import type { CheckRun } from './check-run.ts';
 
 /**

@@ -1,9 +1,9 @@
-import type { ExperimentRunner } from '../experiment.ts';
+import type { ExperimentRunner } from '../run/experiment.ts';
 import { isFailingVerdict } from '../report/data.ts';
 import { getFirstFaultTime, listMeasuredSpans, listPartialOutages, listScenarioOutages } from '../verdict/measure.ts';
 import type { ScenarioOutcome } from '../verdict/policy.ts';
-import { figureColumns } from '../verdict/render/figures.ts';
-import { formatScenarioResult, type ScenarioResult, toScenarioResults } from '../verdict/render/results.ts';
+import { figureColumns } from '../report/wording/figures.ts';
+import { formatScenarioResult, type ScenarioResult, toScenarioResults } from '../report/wording/results.ts';
 
 /**
  * Adds a scenario's results to an HTML report, and returns them.

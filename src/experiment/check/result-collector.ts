@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ExperimentRunner } from '../experiment.ts';
+import type { ExperimentRunner } from '../run/experiment.ts';
 import { judgeScenario, type ScenarioOutcome } from '../verdict/policy.ts';
-import type { PolicySettings, ScenarioRecord } from '../verdict/record.ts';
-import type { ScenarioResult } from '../verdict/render/results.ts';
+import type { PolicySettings, ScenarioRecord } from '../history/record.ts';
+import type { ScenarioResult } from '../report/wording/results.ts';
 import type { CheckListener, CheckRunListener, CoverageGap } from './check-run.ts';
 import { addOutcomeToReport } from './report-verdicts.ts';
 

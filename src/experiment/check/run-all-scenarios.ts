@@ -1,5 +1,5 @@
 import type { RunFailedError } from '../../model/errors.ts';
-import { createCheckpoint } from '../failover/checkpoint.ts';
+import { createCheckpoint } from '../run/checkpoint.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import { BatchQueue, isAgentTestingSelected, listSelectedFaultScenarios } from './batch-queue.ts';
 import type { CheckRun, SelectedResource } from './check-run.ts';
@@ -14,7 +14,7 @@ import {
   reportRisks,
   reportUnhealthyCluster,
 } from './initial-checks.ts';
-import { skipPackagedAgents } from './test-agents.ts';
+import { skipPackagedAgents } from './agents/test-agents.ts';
 import { selectWorkerClusters } from './worker-count.ts';
 
 /**

@@ -3,17 +3,17 @@ import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { startTcpProbe } from '../clients/tcp-probe.ts';
 import { listGuestsWhereActive } from '../clusters/instances.ts';
 import type { ClusterService } from '../clusters/services.ts';
-import type { FaultHistory } from '../failover/history.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
 import {
   type FaultCommandArgs,
   type FaultTestOptions,
   IneffectiveFaultError,
   runFaultTest,
-} from '../failover/run-fault-test.ts';
+} from '../run/run-fault-test.ts';
 import { NoProcessError } from '../faults/inject.ts';
 import { hasConverged } from '../verdict/assess-period.ts';
-import type { Violation } from '../verdict/violation.ts';
-import { readClientHistory } from './read-clients.ts';
+import type { Violation } from '../history/violation.ts';
+import { readClientHistory } from '../run/read-clients.ts';
 import { listProbeTargets } from './probe-targets.ts';
 import type { CheckRun } from './check-run.ts';
 import type { ClusterScenario } from './scenario.ts';

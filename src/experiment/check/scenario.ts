@@ -1,7 +1,7 @@
 import type { ClusterService } from '../clusters/services.ts';
-import type { FaultCommandArgs } from '../failover/run-fault-test.ts';
-import type { AgentUnderTest } from './agent-under-test.ts';
-import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
+import type { FaultCommandArgs } from '../run/run-fault-test.ts';
+import type { AgentUnderTest } from './agents/agent-under-test.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 
 interface ScenarioInfo {
   /** The document that the rule is based on. */

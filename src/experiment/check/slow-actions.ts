@@ -1,9 +1,8 @@
 import { formatElapsed } from '../../util/text.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
 import { pacemakerOpTimeoutMs } from '../clusters/pacemaker/agent-calls.ts';
-import { actionsByState } from '../clusters/resource-actions.ts';
-import type { TimedClusterEvent } from '../report/events.ts';
-import type { Violation } from '../verdict/violation.ts';
+import { actionsByState, type TimedClusterEvent } from '../history/events.ts';
+import type { Violation } from '../history/violation.ts';
 
 /**
  * Finds the actions that would have timed out on the user's real cluster.

@@ -3,7 +3,7 @@ import type { LabContext } from '../../context/context.ts';
 import type { Session } from '../../context/session.ts';
 import { ClusterStartError, isExpectedFailure, RunFailedError } from '../../model/errors.ts';
 import { stepIds } from '../../model/ids.ts';
-import { ClusterUnderTest } from '../failover/cluster-under-test.ts';
+import { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 
 const command = 'lab check';
 

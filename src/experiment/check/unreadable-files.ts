@@ -1,12 +1,12 @@
 import { stripNumbers } from '../../util/text.ts';
 import { isExpectedFailure } from '../../model/errors.ts';
-import { identifyServer } from '../evidence/failing-server.ts';
-import { type LogExcerpt, readServerLogs } from '../evidence/logs.ts';
-import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
-import type { FaultHistory } from '../failover/history.ts';
-import { listGuestsHoldingResource } from '../failover/samples.ts';
+import { identifyServer } from '../observer/evidence/failing-server.ts';
+import { type LogExcerpt, readServerLogs } from '../observer/evidence/logs.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
+import { listGuestsHoldingResource } from '../history/samples.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
-import type { Violation } from '../verdict/violation.ts';
+import type { Violation } from '../history/violation.ts';
 
 /*
  * A server that cannot read its zone, certificate or data still accepts connections. Without clients, only its log

@@ -1,12 +1,12 @@
 import { withLabContext } from '../../context/context.ts';
-import { openCheckpoint } from '../failover/checkpoint.ts';
-import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
+import { openCheckpoint } from '../run/checkpoint.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import {
   cloneClusterToWorker,
   type WorkerCluster,
   removeWorkerClusters,
   startWorkerSandbox,
-} from '../worker-clusters.ts';
+} from '../run/worker-clusters.ts';
 
 /**
  * Runs `work` on a copy of the cluster restored from a snapshot, then removes the copy.

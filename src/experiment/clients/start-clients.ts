@@ -1,23 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { InterruptedError, LabError } from '../../model/errors.ts';
-
-/** A client request that either writes one number (`add`) or reads all numbers (`read`). */
-export interface ClientOperation {
-  readonly f: 'add' | 'read';
-  readonly numbers: readonly number[];
-  /** The request's start (`from`) and end (`to`), in milliseconds since the clients started. */
-  readonly from: number;
-  readonly to: number;
-  /** Whether the service responded. An unacknowledged write may still have succeeded. */
-  readonly answered: boolean;
-  /** The service instance that acknowledged a write. Empty if the client program does not print it. */
-  readonly instance: string;
-  /** Why the request failed. Version 2.0 recorded this only for writes, in `instance`. */
-  readonly error?: string;
-}
-
-/** The part of a request or connection attempt that shows whether the service was available. */
-export type TimedRequest = Pick<ClientOperation, 'from' | 'to' | 'answered'>;
+import type { ClientOperation } from '../history/requests.ts';
 
 /** A history line in the format that Jepsen's checkers read. */
 export interface JepsenHistoryLine {

@@ -3,9 +3,8 @@ import { followProgramOutput } from '../../hosts/follow-output.ts';
 import type { Argv } from '../../model/host.ts';
 import { toInlineScript } from '../../model/sh.ts';
 import { poll } from '../../util/poll.ts';
-import type { ProbeHistory } from '../failover/history.ts';
-import type { TimedRequest } from './start-clients.ts';
 import probeProgram from './tcp-probe.pl';
+import type { ProbeHistory, TimedRequest } from '../history/requests.ts';
 
 /** Measures the availability of a service that has no clients. It opens connections but sends nothing. */
 export interface TcpProbe {

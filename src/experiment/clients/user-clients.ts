@@ -2,11 +2,11 @@ import { appendFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { redactSecrets } from '../../util/redact-secrets.ts';
-import { findAgentErrorLines } from '../report/error-lines.ts';
+import { findAgentErrorLines } from '../history/error-lines.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
-import { getLongestOutageMs } from '../checkers/downtime.ts';
-import { runUserProgram } from '../run-program.ts';
-import type { TestEnvironment } from '../test-environment.ts';
+import { getLongestOutageMs } from '../verdict/outages.ts';
+import { runUserProgram } from '../programs/run-program.ts';
+import type { TestEnvironment } from '../programs/test-environment.ts';
 import type { ClientConfig } from './client-options.ts';
 import {
   type ClientRequestSender,

@@ -1,29 +1,6 @@
 import type { Argv, HostReader } from '../../model/host.ts';
 import type { ClusterInspector, UndoableScript } from './inspection.ts';
-
-/** A state change of a guest, or of a resource on a guest. */
-export interface ClusterEvent {
-  readonly guest: string;
-  /** Undefined if the event is about the guest itself. */
-  readonly resource?: string;
-  readonly state: GuestState | ResourceState;
-  /** For the `failed` state: the operation, its result and any agent output. */
-  readonly failure?: { readonly operation: string; readonly result: string; readonly output?: string };
-}
-
-/** A journal entry about an agent call. The agent writes `log` as it runs; the cluster logs `output` afterwards. */
-export type AgentActionLogEntry = { readonly resource: string } & (
-  | { readonly is: 'begin'; readonly action: string }
-  | { readonly is: 'log' | 'output'; readonly text: string }
-  | {
-      readonly is: 'end';
-      readonly action: string;
-      /** Undefined if `result` does not correspond to an exit code, as with a timeout. */
-      readonly code?: number;
-      readonly result: string;
-      readonly isFailure: boolean;
-    }
-);
+import type { JournalParsers } from '../history/events.ts';
 
 /** A resource on a guest. */
 export interface ResourceInstance {
@@ -57,20 +34,8 @@ export interface ClusterAdminScripts {
   readonly isDead?: (instance: ResourceInstance) => string;
 }
 
-/**
- * `running` means up but not in a cluster. `lost` means that the other nodes have lost contact and will fence it.
- * `off` means that a test has cut its power.
- */
-type GuestState = 'running' | 'in the cluster' | 'off' | 'lost' | 'fenced' | 'booting';
-
-type ResourceState = 'starting' | 'started' | 'promoting' | 'promoted' | 'demoting' | 'stopping' | 'stopped' | 'failed';
-
 /** The stack-specific operations that experiments need in addition to the cluster driver. */
-export interface ClusterTestAdapter {
-  /** Parses a line of a guest's journal as a cluster event. Returns undefined for unrelated lines. */
-  readonly parseEvent?: (line: string, guest: string) => ClusterEvent | undefined;
-  /** Parses a line of a guest's journal as part of an agent call. Returns undefined for unrelated lines. */
-  readonly parseAction?: (line: string) => AgentActionLogEntry | undefined;
+export interface ClusterTestAdapter extends JournalParsers {
   /** How to save a node's cluster configuration with the logs. Default: the CIB. */
   readonly configuration?: { readonly fileName: string; readonly argv: Argv };
   /** For faults such as `lab fault move`. */

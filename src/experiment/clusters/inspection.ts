@@ -2,6 +2,13 @@ import type { Lab } from '../../config/lab.ts';
 import type { Argv, Host, CommandResult, HostReader } from '../../model/host.ts';
 import type { PacemakerState } from '../../drivers/clusters/pacemaker/crm-mon.ts';
 import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
+import type {
+  ActiveState,
+  ResourceActivity,
+  ReportedClusterState,
+  ResourceExpectation,
+  FailoverSettings,
+} from '../history/cluster-state.ts';
 
 /** A shell script to run on a node, paired with the script that undoes it. */
 export type UndoableScript = readonly [begin: string, end: string];
@@ -62,9 +69,6 @@ export interface PrimitiveResource {
   readonly defaultTimeoutActions?: readonly string[];
 }
 
-/** What it means for a resource to be active, as a phrase for messages. */
-export type ActiveState = 'runs' | 'is promoted' | 'has a leader';
-
 /** A primitive, group or clone that has no parent. The cluster moves it as a unit. */
 export interface TopLevelResource {
   readonly id: string;
@@ -93,16 +97,6 @@ export interface TopLevelResource {
   readonly skipReason?: string;
 }
 
-/** The conditions that a resource must meet in a healthy cluster, derived from the initial healthy state. */
-export interface ResourceExpectation extends Pick<TopLevelResource, 'id' | 'state' | 'isSingle'> {
-  /** For a virtual IP or filesystem, the ID of the server that must be active on the same guest. */
-  readonly with?: string;
-  /** If set, every replica must be connected to the active instance, with one of these TCP ports at either end. */
-  readonly replicaPorts?: readonly number[];
-  /** If set, a replica must have a promotion score. */
-  readonly needsSuccessor?: boolean;
-}
-
 export type ScriptResult = Pick<CommandResult, 'code' | 'stdout' | 'stderr'>;
 
 /** Runs sh(1) scripts in a guest. They are passed on stdin, so they can safely contain secrets. */
@@ -116,16 +110,6 @@ export interface GuestScriptRunner {
   readonly run: (scripts: readonly string[]) => Promise<readonly ScriptResult[]>;
   /** Returns the factor by which to scale timeouts, relative to an idle machine. */
   readonly timeoutScale: () => Promise<number>;
-}
-
-/** Whether a resource is active on a guest, meaning running and, if promotable, promoted. */
-export interface ResourceActivity {
-  /** `partly` means that only some members of a group are active. */
-  readonly is: 'active' | 'partly' | 'inactive' | 'unknown';
-  /** Why the state is unknown, why a running instance is not active, or what starts it outside the cluster. */
-  readonly why?: string;
-  /** Set if an unpromoted instance is running on the guest. */
-  readonly isReplica?: true;
 }
 
 /** The data read from one guest for a sample. */
@@ -146,30 +130,6 @@ export interface GuestReading {
 export interface ClusterMembers {
   readonly nodes: readonly string[];
   readonly guests: readonly string[];
-}
-
-/** The state that the cluster stack itself reports, merged across all guests. It may differ from reality. */
-export interface ReportedClusterState {
-  /** The guests where each resource is active, keyed by resource ID. */
-  readonly active: Readonly<Record<string, readonly string[]>>;
-  /** The guests that have a promotion score, keyed by the ID of each promotable resource. */
-  readonly promotionCandidates?: Readonly<Record<string, readonly string[]>>;
-  /** The nodes that at least one node sees as offline. */
-  readonly lost: readonly string[];
-  /** The nodes that at least one node has yet to fence. */
-  readonly unclean: readonly string[];
-  /** See `ClusterView.fencedAt`. */
-  readonly fencedAt?: Readonly<Record<string, string>>;
-  /** Whether a start, stop or election is in progress. */
-  readonly isBusy: boolean;
-  /** `GuestReading.out`, keyed by guest name. */
-  readonly out: Readonly<Record<string, string>>;
-  /** The failed operations that the cluster has recorded. */
-  readonly failed: readonly string[];
-  /** One message per condition that prevents the cluster from acting. */
-  readonly obstacles: readonly string[];
-  /** One message per reason why the cluster considers itself unhealthy. */
-  readonly troubles: readonly string[];
 }
 
 /** A potentially harmful setting, whether or not a scenario exposes it. */
@@ -215,19 +175,6 @@ export interface FailoverForecast {
   /** The resources with no prediction, because their agent has not yet chosen a replica to promote. */
   readonly undecided: readonly string[];
   readonly candidateFixes: readonly CandidateFix[];
-}
-
-/** The settings that determine how long the phases of a failover take. */
-export interface FailoverSettings {
-  /** corosync's effective timeouts. A node counts as lost once both have expired. */
-  readonly tokenMs: number;
-  readonly consensusMs: number;
-  /** The lab.yaml keys for these timeouts whose values `lab` chose, such as `cluster.token`. */
-  readonly defaultKeys: readonly string[];
-  /** The monitor intervals, keyed by primitive ID. */
-  readonly monitorMs: Readonly<Record<string, number | undefined>>;
-  /** Set if the fence devices are `lab`'s. Holds the delay before each node is fenced. */
-  readonly labFenceDelayMs?: Readonly<Record<string, number>>;
 }
 
 /** The cluster queries needed by `lab check` and `lab fault random`. Any of them may throw a LabError. */

@@ -1,4 +1,5 @@
-import type { PrimitiveResource, ResourceExpectation, TopLevelResource } from './inspection.ts';
+import type { PrimitiveResource, TopLevelResource } from './inspection.ts';
+import type { ResourceExpectation } from '../history/cluster-state.ts';
 
 /** The resources that fail over together. */
 export interface ClusterService {

@@ -10,6 +10,7 @@ import { sh } from '../../model/sh.ts';
 import type { ClusterAdminScripts, ResourceInstance } from '../clusters/cluster-tools.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import waitForDroppedPacketScript from './wait-for-dropped-packet.sh';
+import type { ExpectedReaction } from '../history/fault-history.ts';
 
 /**
  * A failure that can be injected on purpose. The descriptive fields appear in the output and help of `lab fault`
@@ -58,15 +59,6 @@ export interface Fault {
   /** @throws InvalidInputError */
   buildCommands(request: FaultRequest): FaultCommands;
 }
-
-/**
- * How the cluster must react to a fault.
- * - `moves`: each affected resource becomes active on another guest.
- * - `one-side-wins`: the resource either fails over, or stays in place while all other guests are fenced.
- * - `restarts`: the cluster detects the resource failure and restarts the resource on any guest.
- * - `may-move`: no reaction is required, but the resource must be active after the fault.
- */
-export type ExpectedReaction = 'moves' | 'one-side-wins' | 'restarts' | 'may-move';
 
 /** The arguments, options and resolved target of one fault injection. */
 export interface FaultRequest {

@@ -2,10 +2,10 @@ import type { Guest } from '../../config/lab.ts';
 import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { InterruptedError, LabError } from '../../model/errors.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
-import { AnomalyError } from '../experiment.ts';
-import type { FaultHistory, PeriodTimeouts, ClusterSample } from '../failover/history.ts';
-import { isReportedAsFenced } from '../failover/samples.ts';
-import { summarizeHistory } from '../verdict/render/findings.ts';
+import { AnomalyError } from '../run/experiment.ts';
+import type { FaultHistory, PeriodTimeouts, ClusterSample } from '../history/fault-history.ts';
+import { isReportedAsFenced } from '../history/samples.ts';
+import { summarizeHistory } from '../report/wording/findings.ts';
 import { assertSharedDiskWorks } from './shared-disk.ts';
 import { clusterReactionTimeoutMs, type FenceTestObserver } from './fence-test-observer.ts';
 

@@ -6,8 +6,8 @@ import type { Guest } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import { truncateCommand, readIfReachable } from '../../model/errors.ts';
 import type { Host, HostName, CommandResult } from '../../model/host.ts';
-import type { FenceTestBootIds } from '../checkers/fenced-guests.ts';
-import { AnomalyError } from '../experiment.ts';
+import type { FenceTestBootIds } from '../verdict/checkers/fenced-guests.ts';
+import { AnomalyError } from '../run/experiment.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
 
 /** How long the cluster has to react. This is generous enough for slow machines. */

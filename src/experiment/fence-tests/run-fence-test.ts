@@ -19,10 +19,10 @@ import {
   type Verification,
 } from '../../model/step.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
-import { createFencedGuestsChecker } from '../checkers/fenced-guests.ts';
-import { AnomalyError, type ExperimentRunner } from '../experiment.ts';
-import { runExperiment } from '../run.ts';
-import { createTestbed } from '../testbed.ts';
+import { createFencedGuestsChecker } from '../verdict/checkers/fenced-guests.ts';
+import { AnomalyError, type ExperimentRunner } from '../run/experiment.ts';
+import { runExperiment } from '../run/run-experiment.ts';
+import { createTestbed } from '../run/testbed.ts';
 import { selectFenceScenario, type FenceScenarioOptions } from './select-scenario.ts';
 import { type FenceScenario, describeFenceDelay } from './fence-scenario.ts';
 import { writeSharedDiskTokens } from './shared-disk.ts';

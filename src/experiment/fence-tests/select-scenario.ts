@@ -1,10 +1,10 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import { appendLabSelectionFlags, type Session } from '../../context/session.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
-import { createCrashScenario, type faultNameByCrashMethod } from '../scenarios/crash.ts';
-import { createCutLinkScenario } from '../scenarios/cut-link.ts';
-import { createFenceRequestScenario } from '../scenarios/fence-request.ts';
-import { createFenceRaceScenario } from '../scenarios/partition.ts';
+import { createCrashScenario, type faultNameByCrashMethod } from './scenarios/crash.ts';
+import { createCutLinkScenario } from './scenarios/cut-link.ts';
+import { createFenceRequestScenario } from './scenarios/fence-request.ts';
+import { createFenceRaceScenario } from './scenarios/partition.ts';
 import { createFenceTestInputError, type FenceScenario } from './fence-scenario.ts';
 
 /** The `lab fence-test` options that select a live scenario and control how it fences. */

@@ -1,6 +1,6 @@
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
-import { AnomalyError } from '../experiment.ts';
+import { AnomalyError } from '../run/experiment.ts';
 import { clusterReactionTimeoutMs, type FenceTestObserver } from './fence-test-observer.ts';
 
 const tokenPath = (directory: string, name: string) => `${directory}/.real-${name}`;

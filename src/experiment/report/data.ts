@@ -1,10 +1,10 @@
 import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { shiftVerdict, type TimedVerdict } from './timed-verdict.ts';
-import { parseAgentActions, type AgentAction } from './actions.ts';
-import type { ReportLogEntry } from './log-entry.ts';
-import { buildInitialEvents, parseClusterEvents, type JournalParsers } from './events.ts';
+import { parseAgentActions, type AgentAction } from '../history/actions.ts';
+import type { ReportLogEntry } from '../history/log-entry.ts';
+import { buildInitialEvents, parseClusterEvents, type JournalParsers } from '../history/events.ts';
 import { type TimelineLane, buildTimelineLanes } from './lanes.ts';
-import { findAgentErrorLines } from './error-lines.ts';
+import { findAgentErrorLines } from '../history/error-lines.ts';
 import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
 
 /** A line of output and its arrival time, in epoch milliseconds. */
@@ -42,7 +42,7 @@ export interface ClientActivity {
   readonly troubles: readonly ClientIncident[];
 }
 
-export type { AgentAction } from './actions.ts';
+export type { AgentAction } from '../history/actions.ts';
 export type { TimedVerdict } from './timed-verdict.ts';
 
 /** Returns whether a verdict fails the run. */

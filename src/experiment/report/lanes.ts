@@ -1,5 +1,4 @@
-import type { ClusterEvent } from '../clusters/cluster-tools.ts';
-import type { TimedClusterEvent } from './events.ts';
+import type { ClusterEvent, TimedClusterEvent } from '../history/events.ts';
 
 /** An interval spent in one state, in milliseconds since the test started. */
 interface Span {

@@ -33,9 +33,9 @@ import { emitNotice, toQuietSession, type Session } from '../../context/session.
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { InvalidInputError, isExpectedFailure, ClusterStartError, RunFailedError } from '../../model/errors.ts';
 import type { StepEvent } from '../../model/event.ts';
-import { startRecording } from '../recorder/recorder.ts';
-import type { Testbed } from '../run.ts';
-import { buildSshMultiplexingArgs, prepareTestEnvironment } from '../test-environment.ts';
+import { startRecording } from '../run/recording.ts';
+import type { Testbed } from '../run/run-experiment.ts';
+import { buildSshMultiplexingArgs, prepareTestEnvironment } from '../programs/test-environment.ts';
 
 /**
  * Returns the name of the clean cluster's snapshot, derived from lab.yaml and every file and image it references.

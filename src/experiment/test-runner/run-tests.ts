@@ -13,12 +13,12 @@ import { renderJunitXml, type TestsNotRun, type JunitTestResult } from '../repor
 import { isStreamPath, prepareJunitFile } from '../report/junit-file.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import { resolveClientConfig, type ClientConfig, type ClientOptions } from '../clients/client-options.ts';
-import type { ExperimentResult } from '../experiment.ts';
-import { assertRunnableProgram } from '../run-program.ts';
-import { runExperiment, type Testbed } from '../run.ts';
-import { createUserTestExperiment } from '../scenarios/user-test.ts';
-import { warnIfEmulated } from '../testbed.ts';
-import { isInsideLabTest, acquireTestLock } from './test-lock.ts';
+import type { ExperimentResult } from '../run/experiment.ts';
+import { assertRunnableProgram } from '../programs/run-program.ts';
+import { runExperiment, type Testbed } from '../run/run-experiment.ts';
+import { createUserTestExperiment } from './user-test.ts';
+import { warnIfEmulated } from '../run/testbed.ts';
+import { isInsideLabTest, acquireTestLock } from '../run/test-lock.ts';
 import {
   tryWithContext,
   readTestSnapshotNames,
@@ -33,9 +33,9 @@ import {
   allocateWorkerClusters,
   removeWorkerClusters,
   startWorkerSandbox,
-} from '../worker-clusters.ts';
+} from '../run/worker-clusters.ts';
 import { listTestRuns, type TestRun, type TestRunSelection } from './runs.ts';
-import { type ClusterResetFunction, scheduleTests } from './schedule.ts';
+import { type ClusterResetFunction, scheduleTests } from '../run/schedule.ts';
 import { isLabAbsent } from '../../context/lab-not-found.ts';
 
 /** Controls whether `lab test` prompts before resetting the guests. */

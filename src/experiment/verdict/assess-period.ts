@@ -1,15 +1,15 @@
-import type { ClusterSample, FaultHistory, ObservationPeriod, RecoveryAction } from '../failover/history.ts';
+import type { ClusterSample, FaultHistory, ObservationPeriod, RecoveryAction } from '../history/fault-history.ts';
 import {
   getSpanMs,
   listGuestsByPowerState,
   listGuestsHoldingResource,
   takeTrailingSamples,
-} from '../failover/samples.ts';
+} from '../history/samples.ts';
 import { checkSplitBrain, findSplitBrains } from './checkers/split-brain.ts';
 import { findAvailabilityViolations, findHealthViolations, findRecoveryBlockers } from './expected-state.ts';
 import { findReactionViolations, hasDetectedFault } from './fault-reaction.ts';
 import { listPrimariesToRejoin } from './rejoin.ts';
-import type { Violation } from './violation.ts';
+import type { Violation } from '../history/violation.ts';
 
 /**
  * - `pending`: more samples are needed.

@@ -1,14 +1,14 @@
-import { findUnmetExpectation, listServiceResourceIds } from '../clusters/expectation.ts';
-import type { ResourceExpectation } from '../clusters/inspection.ts';
-import type { ClusterSample, FailoverRule, FaultHistory } from '../failover/history.ts';
+import { findUnmetExpectation, listServiceResourceIds } from '../history/expectation.ts';
+import type { ClusterSample, FailoverRule, FaultHistory } from '../history/fault-history.ts';
 import {
   listFormerHolders,
   listGuestsByPowerState,
   listGuestsHoldingResource,
   listGuestsThatLostPower,
-} from '../failover/samples.ts';
+} from '../history/samples.ts';
 import { findSplitBrains } from './checkers/split-brain.ts';
-import { isPlacementViolation, type Violation } from './violation.ts';
+import { isPlacementViolation, type Violation } from '../history/violation.ts';
+import type { ResourceExpectation } from '../history/cluster-state.ts';
 
 /* Compares one sample with the expected state. `assessPeriod` decides whether a difference has lasted too long. */
 

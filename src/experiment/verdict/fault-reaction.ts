@@ -1,4 +1,4 @@
-import type { ClusterSample, FailoverRule, FaultHistory, ObservationPeriod } from '../failover/history.ts';
+import type { ClusterSample, FailoverRule, FaultHistory, ObservationPeriod } from '../history/fault-history.ts';
 import {
   getSampleBeforeFault,
   isInFenceHistory,
@@ -6,9 +6,9 @@ import {
   listGuestsHoldingResource,
   listGuestsThatLostPower,
   takeTrailingSamples,
-} from '../failover/samples.ts';
+} from '../history/samples.ts';
 import { findFailoverViolations, toUnhealthyViolation } from './expected-state.ts';
-import type { Violation } from './violation.ts';
+import type { Violation } from '../history/violation.ts';
 
 /* The reaction that is expected while a fault is active: the cluster detects it, fences if needed, and fails over. */
 

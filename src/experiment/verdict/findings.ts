@@ -1,10 +1,10 @@
-import type { FaultHistory } from '../failover/history.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
 import { checkHistory, getScenarioPhase } from './checkers/all.ts';
 import { checkSplitBrain } from './checkers/split-brain.ts';
-import type { FailureEvidence } from './evidence.ts';
+import type { FailureEvidence } from '../history/evidence.ts';
 import { findFailedFormerPrimaries } from './former-primary.ts';
-import type { Exemption, PolicySettings, ScenarioRecord } from './record.ts';
-import { type Violation, type ViolationCategory, violationCategories } from './violation.ts';
+import type { Exemption, PolicySettings, ScenarioRecord } from '../history/record.ts';
+import { type Violation, type ViolationCategory, violationCategories, sortViolations } from '../history/violation.ts';
 
 /** One problem in one scenario, with everything that is known about its cause. */
 export interface ScenarioFinding {
@@ -20,13 +20,6 @@ export interface ScenarioFinding {
 }
 
 const categoryOf = ({ type }: Violation) => violationCategories[type];
-
-/** Sorts the earliest phase first, and within a phase the symptom before its causes. */
-export function sortViolations(violations: readonly Violation[]): readonly Violation[] {
-  const phaseRank = ({ phase }: Violation) => ['setup', 'fault', 'recovery', undefined].indexOf(phase);
-  const typeRank = ({ type }: Violation) => Object.keys(violationCategories).indexOf(type);
-  return violations.toSorted((a, b) => phaseRank(a) - phaseRank(b) || typeRank(a) - typeRank(b));
-}
 
 /** Returns the evidence that was collected when a violation occurred. The clients' violations have no phase. */
 function findEvidence(histories: readonly FaultHistory[], violation: Violation): readonly FailureEvidence[] {

@@ -1,7 +1,7 @@
-import type { FaultHistory } from '../failover/history.ts';
-import { listFormerHolders } from '../failover/samples.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
+import { listFormerHolders } from '../history/samples.ts';
 import { findRejoinPeriod } from './rejoin.ts';
-import type { Violation } from './violation.ts';
+import type { Violation } from '../history/violation.ts';
 
 /**
  * Recognises a crashed primary that did not rejoin as a replica. Its data may be ahead of its successor's, and many

@@ -1,12 +1,12 @@
 import type { TimeSpan } from '../../util/time-span.ts';
-import { listAcknowledgedWrites } from '../checkers/completed-requests.ts';
-import { listOutages } from '../checkers/downtime.ts';
-import { listErrorBursts } from '../checkers/error-bursts.ts';
-import type { ClientHistory, FaultHistory } from '../failover/history.ts';
-import type { LoggedClusterEvent } from '../report/events.ts';
+import { listAcknowledgedWrites, type ClientHistory } from '../history/requests.ts';
+import { listOutages } from './outages.ts';
+import { listErrorBursts } from './checkers/error-bursts.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
+import type { LoggedClusterEvent } from '../history/events.ts';
 import { countLostWrites, hasFinalRead } from './checkers/clients.ts';
 import { type OutagePhases, splitOutage } from './outage-phases.ts';
-import type { ScenarioRecord } from './record.ts';
+import type { ScenarioRecord } from '../history/record.ts';
 import { listMeasuredRequests } from './requests.ts';
 
 /** What a scenario cost the service's users. A figure is undefined if nothing measured it. */

@@ -1,6 +1,6 @@
 import type { TimeSpan } from '../../util/time-span.ts';
-import type { FailoverRule } from '../failover/history.ts';
-import type { LoggedClusterEvent } from '../report/events.ts';
+import type { FailoverRule } from '../history/fault-history.ts';
+import type { LoggedClusterEvent } from '../history/events.ts';
 
 /** The consecutive parts of an outage, in milliseconds. They add up to its length. */
 export interface OutagePhases {

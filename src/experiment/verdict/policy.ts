@@ -1,7 +1,7 @@
 import { findScenarioFindings, type ScenarioFinding } from './findings.ts';
-import type { CheckRecording, PolicySettings, ScenarioRecord } from './record.ts';
+import type { CheckRecording, PolicySettings, ScenarioRecord } from '../history/record.ts';
 import { mayNeedRejoin } from './rejoin.ts';
-import { violationCategories } from './violation.ts';
+import { violationCategories } from '../history/violation.ts';
 
 /* Turns what `lab check` recorded into findings and an exit code. Nothing in this folder does I/O or reads a clock. */
 

@@ -1,7 +1,7 @@
-import type { ClusterSample, FailedAction, FaultHistory } from '../failover/history.ts';
-import { listFormerHolders, listGuestsHoldingResource } from '../failover/samples.ts';
-import type { ScenarioRecord } from './record.ts';
-import type { Violation } from './violation.ts';
+import type { ClusterSample, FailedAction, FaultHistory } from '../history/fault-history.ts';
+import { listFormerHolders, listGuestsHoldingResource } from '../history/samples.ts';
+import type { ScenarioRecord } from '../history/record.ts';
+import type { Violation } from '../history/violation.ts';
 
 /* Decides when `cluster.rejoin` runs, and which failures it accounts for. */
 

@@ -1,6 +1,6 @@
 import { stripNumbers } from '../../util/text.ts';
-import type { ClientOperation, TimedRequest } from '../clients/start-clients.ts';
-import type { ClientHistory, FaultHistory } from '../failover/history.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
+import type { ClientOperation, TimedRequest, ClientHistory } from '../history/requests.ts';
 
 /* Queries on the requests of the clients and the probe. */
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { AgentUnderTest } from '../../../src/experiment/check/agent-under-test.ts';
+import type { AgentUnderTest } from '../../../src/experiment/check/agents/agent-under-test.ts';
 import type { AgentScenario } from '../../../src/experiment/check/scenario.ts';
 import { missingFilesScenario } from '../../../src/experiment/check/scenarios/agent/missing-files.ts';
 import { inactiveResourceScenario } from '../../../src/experiment/check/scenarios/agent/inactive-resource.ts';

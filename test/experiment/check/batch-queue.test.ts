@@ -4,10 +4,10 @@ import { BatchQueue } from '../../../src/experiment/check/batch-queue.ts';
 import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
 import { ClusterScenarioRunner } from '../../../src/experiment/check/cluster-scenario-runner.ts';
 import { runBatchesInParallel } from '../../../src/experiment/check/parallel-batches.ts';
-import { clusterScenarios } from '../../../src/experiment/check/scenarios/all.ts';
-import type { WorkerCluster } from '../../../src/experiment/worker-clusters.ts';
+import type { WorkerCluster } from '../../../src/experiment/run/worker-clusters.ts';
 import { LabError } from '../../../src/model/errors.ts';
 import { parseCibResources, unitXml } from '../clusters/cib-fixture.ts';
+import { clusterScenarios } from '../../../src/experiment/check/scenarios/cluster.ts';
 
 /** Creates a queue with three scenarios for a service in containers, and one scenario that needs VMs. */
 function createQueue({ testsAgents = false } = {}) {

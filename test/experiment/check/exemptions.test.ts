@@ -5,7 +5,7 @@ import {
   listAgentExemptions,
   parseAcceptedRisks,
 } from '../../../src/experiment/check/exemptions.ts';
-import type { Exemption } from '../../../src/experiment/verdict/record.ts';
+import type { Exemption } from '../../../src/experiment/history/record.ts';
 import { InvalidInputError } from '../../../src/model/errors.ts';
 import { cloneXml, parseCibResources, primitiveXml } from '../clusters/cib-fixture.ts';
 import { failingTypes } from '../verdict/records.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { renderCheckJunit } from '../../../src/experiment/check/junit.ts';
+import { renderCheckJunit } from '../../../src/experiment/check/check-junit.ts';
 import { findElement, getChildElements, parseXml } from '../../../src/formats/xml.ts';
 import { buildRecord, buildViolation, listResults } from '../verdict/records.ts';
 

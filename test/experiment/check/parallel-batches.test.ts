@@ -4,13 +4,13 @@ import type { LabContext } from '../../../src/context/context.ts';
 import { groupIntoBatches } from '../../../src/experiment/check/batch-queue.ts';
 import { createOrderedListenerFactory } from '../../../src/experiment/check/ordered-listener.ts';
 import { computeClusterCount, listPossibleWorkers } from '../../../src/experiment/check/worker-count.ts';
-import { clusterScenarios, serviceScenarios } from '../../../src/experiment/check/scenarios/all.ts';
 import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
 import type { ClusterService } from '../../../src/experiment/clusters/services.ts';
 import { listScenarioTargets } from '../../../src/experiment/check/cluster-scenario-runner.ts';
 import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
-import { diskErrorsScenario } from '../../../src/experiment/check/scenarios/cluster/disk-errors.ts';
-import { nodePowerLossScenario } from '../../../src/experiment/check/scenarios/cluster/power.ts';
+import { clusterScenarios } from '../../../src/experiment/check/scenarios/cluster.ts';
+import { serviceScenarios } from '../../../src/experiment/check/scenarios/service.ts';
+import { assertDefined } from '../../../src/util/assert-defined.ts';
 
 describe('parallel work', () => {
   function createListeners() {
@@ -101,6 +101,8 @@ test('a scenario that containers do not support is skipped with a reason', () =>
   const run = { tested: { context: { lab } }, canRestore: true } as unknown as CheckRun;
   const service = { id: 'web' } as ClusterService;
 
-  expect(listScenarioTargets(run, diskErrorsScenario, service)).toBe('requires VMs');
-  expect(listScenarioTargets(run, nodePowerLossScenario, service)).toEqual(['']);
+  expect(listScenarioTargets(run, assertDefined(clusterScenarios['disk-errors'], 'a scenario'), service)).toBe(
+    'requires VMs',
+  );
+  expect(listScenarioTargets(run, assertDefined(clusterScenarios.power, 'a scenario'), service)).toEqual(['']);
 });

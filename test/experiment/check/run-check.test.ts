@@ -2,8 +2,8 @@ import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parseCibWithStatus, listUserResources } from '../../../src/experiment/clusters/pacemaker/resources.ts';
 import { selectResources } from '../../../src/experiment/check/select-resources.ts';
-import { findMainProcess } from '../../../src/experiment/check/processes.ts';
-import { agentScenarios, clusterScenarios } from '../../../src/experiment/check/scenarios/all.ts';
+import { findMainProcess } from '../../../src/experiment/check/agents/processes.ts';
+import { agentScenarios } from '../../../src/experiment/check/scenarios/all.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 
 const primitive = (id: string, inner = '') =>
@@ -114,9 +114,8 @@ test.each([
   expect(findMainProcess(processes)?.name).toBe(name);
 });
 
-test('each scenario has its own file', () => {
-  const files = ['agent', 'cluster'].flatMap((kind) => readdirSync(`src/experiment/check/scenarios/${kind}`));
-  const names = Object.keys({ ...agentScenarios, ...clusterScenarios });
+test('each agent scenario has its own file', () => {
+  const files = readdirSync('src/experiment/check/scenarios/agent');
 
-  expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
+  expect(Object.keys(agentScenarios).filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
 });

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createJsonCheckView } from '../../../src/cli/reporters/check.ts';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import { renderCheckJunit } from '../../../src/experiment/check/junit.ts';
-import { getStableScenarioName, resolveScenarioAlias } from '../../../src/experiment/check/scenario-aliases.ts';
+import { renderCheckJunit } from '../../../src/experiment/check/check-junit.ts';
+import { getStableScenarioName, resolveScenarioAlias } from '../../../src/experiment/history/scenario-aliases.ts';
 import { initialHealthScenarioName, listScenarioNames } from '../../../src/experiment/check/scenarios/all.ts';
 import { buildRecord, listResults } from '../verdict/records.ts';
 

@@ -1,11 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { getDrivers } from '../../../src/drivers/index.ts';
 import { createServiceTestAdapter } from '../../../src/experiment/clusters/service/index.ts';
-import { HealthFollower } from '../../../src/experiment/recorder/health-follower.ts';
+import { HealthFollower } from '../../../src/experiment/observer/logs/health-follower.ts';
 import { faultsByName } from '../../../src/experiment/faults/all.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { InvalidInputError, UnreachableError } from '../../../src/model/errors.ts';
-import { buildInitialEvents, parseClusterEvents, describeClusterEvent } from '../../../src/experiment/report/events.ts';
+import {
+  buildInitialEvents,
+  parseClusterEvents,
+  describeClusterEvent,
+} from '../../../src/experiment/history/events.ts';
 import { fakeServiceHosts, type HealthResponse, parseServiceLab } from '../../drivers/clusters/service-fixture.ts';
 
 const lab = parseServiceLab('stack: none, health: health.sh, units: [etcd.service, proxy]');

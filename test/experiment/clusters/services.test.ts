@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import type { ResourceExpectation } from '../../../src/experiment/clusters/inspection.ts';
 import {
   groupIntoServices,
   isSupportingResource,
@@ -17,7 +16,8 @@ import {
   unitXml,
   virtualIpXml,
 } from './cib-fixture.ts';
-import { ip, web } from '../failover/scripted-history.ts';
+import { ip, web } from '../verdict/scripted-history.ts';
+import type { ResourceExpectation } from '../../../src/experiment/history/cluster-state.ts';
 
 /**
  * Returns each service as `ID at ANCHOR: MEMBERS`. The resources web and db accept connections.

@@ -1,6 +1,6 @@
 import { parsePacemakerActionLine } from '../../../src/experiment/clusters/pacemaker/actions.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';
-import type { AgentAction } from '../../../src/experiment/report/actions.ts';
+import type { AgentAction } from '../../../src/experiment/history/actions.ts';
 import {
   buildReportData,
   type TimedVerdict,

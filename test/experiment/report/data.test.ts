@@ -5,7 +5,7 @@ import {
   renderTimelineLog,
   markHousekeepingEntries,
 } from '../../../src/experiment/report/data.ts';
-import { parseClusterEvents, describeClusterEvent } from '../../../src/experiment/report/events.ts';
+import { parseClusterEvents, describeClusterEvent } from '../../../src/experiment/history/events.ts';
 import type { TimelineLane } from '../../../src/experiment/report/lanes.ts';
 import { redactSecrets } from '../../../src/util/redact-secrets.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';

@@ -1,6 +1,6 @@
 import { addOutcomeToReport } from '../../../src/experiment/check/report-verdicts.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';
-import type { ExperimentRunner } from '../../../src/experiment/experiment.ts';
+import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
 import { buildReportData, type ReportData, type TimedVerdict } from '../../../src/experiment/report/data.ts';
 import { appendWorkerTimelines } from '../../../src/experiment/report/worker-timelines.ts';
 import { buildMeasuredRecord, faultAt } from '../verdict/measured-record.ts';

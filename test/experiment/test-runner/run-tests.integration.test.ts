@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { acquireTestLock } from '../../../src/experiment/test-runner/test-lock.ts';
+import { acquireTestLock } from '../../../src/experiment/run/test-lock.ts';
 import { getTestSnapshotName } from '../../../src/experiment/test-runner/resettable-cluster.ts';
 import { createReportDirectory, writeReportIndex } from '../../../src/experiment/report/reports.ts';
 import { loadLabConfig } from '../../../src/labs/lab-file.ts';

@@ -8,7 +8,7 @@ import {
   simulateFault,
   simulatePeriods,
   type StateTimeline,
-} from '../failover/scripted-history.ts';
+} from './scripted-history.ts';
 import { isStuck, settles } from './period-endings.ts';
 
 type Row = readonly [name: string, story: StateTimeline, expected: object];

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClientOperation } from '../../../src/experiment/clients/start-clients.ts';
-import type { FailoverRule, FaultHistory } from '../../../src/experiment/failover/history.ts';
+import type { FailoverRule, FaultHistory } from '../../../src/experiment/history/fault-history.ts';
 import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 import { checkSplitBrain } from '../../../src/experiment/verdict/checkers/split-brain.ts';
 import { checkUnexpectedFencing } from '../../../src/experiment/verdict/checkers/unexpected-fencing.ts';
@@ -15,8 +14,9 @@ import {
   simulatePeriods,
   type StateTimeline,
   web,
-} from '../failover/scripted-history.ts';
+} from './scripted-history.ts';
 import { isStuck, settles, toPatterns, type ViolationPattern } from './period-endings.ts';
+import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
 
 const getLastPeriod = ({ periods }: FaultHistory) => assertDefined(periods.at(-1), 'a period');
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { ClientOperation } from '../../../src/experiment/clients/start-clients.ts';
 import { checkClientHistory, checkClientRead } from '../../../src/experiment/verdict/checkers/clients.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { markUnanswered, readOperation } from '../client-operations.ts';
 import { buildClientRun, buildPowerLoss, buildWrites, clearedAt } from './measured-record.ts';
+import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
 
 describe('with a downtime limit of 300 ms', () => {
   const check = (writes: readonly ClientOperation[], reads: readonly ClientOperation[] = []) => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { FailoverRule } from '../../../src/experiment/failover/history.ts';
+import type { FailoverRule } from '../../../src/experiment/history/fault-history.ts';
 import { findHealthViolations, toUnhealthyViolation } from '../../../src/experiment/verdict/expected-state.ts';
 import {
   buildClusterSample,
@@ -14,7 +14,7 @@ import {
   type StateTimeline,
   web,
   webClone,
-} from '../failover/scripted-history.ts';
+} from './scripted-history.ts';
 import { isStuck, settles, toPatterns, type ViolationPattern } from './period-endings.ts';
 import { buildViolation } from './records.ts';
 

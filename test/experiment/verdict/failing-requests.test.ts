@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HistoryOverrides } from '../failover/scripted-history.ts';
+import type { HistoryOverrides } from './scripted-history.ts';
 import { buildClientRun, buildPowerLoss, buildWrites, clearedAt } from './measured-record.ts';
 import { buildRecord, judgeHistory, listResults } from './records.ts';
 

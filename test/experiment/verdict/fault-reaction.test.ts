@@ -10,7 +10,7 @@ import {
   simulatePeriods,
   type StateTimeline,
   web,
-} from '../failover/scripted-history.ts';
+} from './scripted-history.ts';
 import { isStuck, settles } from './period-endings.ts';
 
 const byNodeLoss = { rule: { detectedBy: 'node-loss', detectionTimeoutMs: 20_000 } } as const;

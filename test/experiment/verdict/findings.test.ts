@@ -1,9 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { findScenarioFindings, sortViolations } from '../../../src/experiment/verdict/findings.ts';
-import type { Exemption, ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
-import { isPlacementViolation, type Violation, type ViolationType } from '../../../src/experiment/verdict/violation.ts';
+import { findScenarioFindings } from '../../../src/experiment/verdict/findings.ts';
+import type { Exemption, ScenarioRecord } from '../../../src/experiment/history/record.ts';
+import {
+  sortViolations,
+  isPlacementViolation,
+  type Violation,
+  type ViolationType,
+} from '../../../src/experiment/history/violation.ts';
 import { readOperation, writeOperation } from '../client-operations.ts';
-import { simulateFault, simulatePeriods } from '../failover/scripted-history.ts';
+import { simulateFault, simulatePeriods } from './scripted-history.ts';
 import { buildRecord, buildViolation, exempt, judgeHistory, judgeRecord, violationTypes } from './records.ts';
 
 const listFindings = (record: ScenarioRecord, ...exemptions: readonly Exemption[]) =>

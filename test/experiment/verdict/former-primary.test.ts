@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { FailoverRule } from '../../../src/experiment/failover/history.ts';
+import type { FailoverRule } from '../../../src/experiment/history/fault-history.ts';
 import { findScenarioFindings } from '../../../src/experiment/verdict/findings.ts';
 import { findFailedFormerPrimaries } from '../../../src/experiment/verdict/former-primary.ts';
-import type { Violation } from '../../../src/experiment/verdict/violation.ts';
-import { buildFailedAction, promotableWeb, simulateFault, web } from '../failover/scripted-history.ts';
+import type { Violation } from '../../../src/experiment/history/violation.ts';
+import { buildFailedAction, promotableWeb, simulateFault, web } from './scripted-history.ts';
 import { buildRecord, buildViolation, judgeHistory, violationTypes } from './records.ts';
 
 const failedStart = buildFailedAction('a', 'start error');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { FailoverRule } from '../../../src/experiment/failover/history.ts';
-import type { LoggedClusterEvent } from '../../../src/experiment/report/events.ts';
+import type { FailoverRule } from '../../../src/experiment/history/fault-history.ts';
+import type { LoggedClusterEvent } from '../../../src/experiment/history/events.ts';
 import {
   getFirstFaultTime,
   listMeasuredSpans,
@@ -8,8 +8,8 @@ import {
   listScenarioOutages,
   measureScenario,
 } from '../../../src/experiment/verdict/measure.ts';
-import type { ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
-import { describeOutage } from '../../../src/experiment/verdict/render/outage.ts';
+import type { ScenarioRecord } from '../../../src/experiment/history/record.ts';
+import { describeOutage } from '../../../src/experiment/report/wording/outage.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { markUnanswered, readOperation } from '../client-operations.ts';
 import {

@@ -1,10 +1,10 @@
-import type { ClientOperation } from '../../../src/experiment/clients/start-clients.ts';
-import type { FailoverSettings } from '../../../src/experiment/clusters/inspection.ts';
-import type { ClientHistory, FaultHistory } from '../../../src/experiment/failover/history.ts';
-import type { ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
+import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
+import type { ScenarioRecord } from '../../../src/experiment/history/record.ts';
 import { readOperation } from '../client-operations.ts';
-import { type HistoryOverrides, simulateFault } from '../failover/scripted-history.ts';
+import { type HistoryOverrides, simulateFault } from './scripted-history.ts';
 import { buildRecord } from './records.ts';
+import type { ClientOperation, ClientHistory } from '../../../src/experiment/history/requests.ts';
+import type { FailoverSettings } from '../../../src/experiment/history/cluster-state.ts';
 
 /** When a scripted history's fault is injected, and when it is cleared. */
 export const faultAt = 2_000_000;

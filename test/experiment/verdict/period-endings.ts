@@ -1,4 +1,4 @@
-import type { Violation, ViolationType } from '../../../src/experiment/verdict/violation.ts';
+import type { Violation, ViolationType } from '../../../src/experiment/history/violation.ts';
 
 /* Patterns to match the result of `simulatePeriods` against. */
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { findKnownFailure, judgeScenario } from '../../../src/experiment/verdict/policy.ts';
-import type { CheckRecording, ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
-import type { Violation, ViolationType } from '../../../src/experiment/verdict/violation.ts';
+import type { CheckRecording, ScenarioRecord } from '../../../src/experiment/history/record.ts';
+import type { Violation, ViolationType } from '../../../src/experiment/history/violation.ts';
 import {
   advisoryTypes,
   buildRecord,

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
-import type { CheckRecording } from '../../../src/experiment/verdict/record.ts';
-import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
+import type { CheckRecording } from '../../../src/experiment/history/record.ts';
+import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
 
 /* Replays whole runs of the default `lab check` on the labs in tools/record/cases, and of some that users reported. */
 

@@ -1,8 +1,8 @@
-import type { FaultHistory } from '../../../src/experiment/failover/history.ts';
+import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
 import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
-import type { CheckRecording, Exemption, ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
-import { toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
-import type { Violation, ViolationType } from '../../../src/experiment/verdict/violation.ts';
+import type { CheckRecording, Exemption, ScenarioRecord } from '../../../src/experiment/history/record.ts';
+import { toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
+import type { Violation, ViolationType } from '../../../src/experiment/history/violation.ts';
 
 const placement = { resource: 'web', state: 'runs', nodes: ['a'] } as const;
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { FailedAction } from '../../../src/experiment/failover/history.ts';
+import type { FailedAction } from '../../../src/experiment/history/fault-history.ts';
 import { findKnownFailure, judgeScenario } from '../../../src/experiment/verdict/policy.ts';
-import { toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
+import { toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
 import {
   buildFailedAction,
   type HistoryOverrides,
@@ -11,7 +11,7 @@ import {
   simulateFault,
   simulatePeriods,
   web,
-} from '../failover/scripted-history.ts';
+} from './scripted-history.ts';
 import { buildRecord, judgeHistory } from './records.ts';
 
 const cluster: HistoryOverrides = {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { ClientOperation } from '../../../src/experiment/clients/start-clients.ts';
 import { findTypicalError, getClientEpoch, selectMeasuredRequests } from '../../../src/experiment/verdict/requests.ts';
 import { readOperation } from '../client-operations.ts';
 import { buildPowerLoss, buildWrites } from './measured-record.ts';
+import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
 
 test('writes measure the downtime, and reads do only if there are no writes', () => {
   const writes = buildWrites('.X');

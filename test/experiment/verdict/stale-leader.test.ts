@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { ClientHistory } from '../../../src/experiment/failover/history.ts';
 import { readOperation, writeOperation } from '../client-operations.ts';
-import { type HistoryOverrides, simulateFault, type StateTimeline, web } from '../failover/scripted-history.ts';
+import { type HistoryOverrides, simulateFault, type StateTimeline, web } from './scripted-history.ts';
+import type { ClientHistory } from '../../../src/experiment/history/requests.ts';
 
 const service: HistoryOverrides = { fences: false, expectations: [{ ...web, state: 'has a leader' }] };
 const limits = { staleLeaderMs: 8000 };

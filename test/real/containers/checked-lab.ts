@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { formatScenarioResult, type ScenarioResult } from '../../../src/experiment/verdict/render/results.ts';
+import { formatScenarioResult, type ScenarioResult } from '../../../src/experiment/report/wording/results.ts';
 import { RealLab } from '../real-lab.ts';
 import type { LabFiles } from './configurations.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CheckRecording } from '../../../src/experiment/verdict/record.ts';
-import type { ScenarioResult } from '../../../src/experiment/verdict/render/results.ts';
+import type { CheckRecording } from '../../../src/experiment/history/record.ts';
+import type { ScenarioResult } from '../../../src/experiment/report/wording/results.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { createProject } from '../project.ts';
 

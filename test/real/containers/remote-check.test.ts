@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ScenarioResult } from '../../../src/experiment/verdict/render/results.ts';
+import type { ScenarioResult } from '../../../src/experiment/report/wording/results.ts';
 import { directory as parent, expectSuccess, spawnLab } from '../lab.ts';
 import { bootSshServer } from './ssh-server.ts';
 

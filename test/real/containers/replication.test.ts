@@ -1,6 +1,6 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { CheckRecording } from '../../../src/experiment/verdict/record.ts';
+import type { CheckRecording } from '../../../src/experiment/history/record.ts';
 import { createProject } from '../project.ts';
 
 /* Bootstrap, health checks and snapshots of replicated services. templates.test.ts covers `cluster.rejoin`. */

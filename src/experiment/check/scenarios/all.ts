@@ -1,6 +1,6 @@
 import { getDrivers } from '../../../drivers/index.ts';
 import type { Lab } from '../../../config/lab.ts';
-import type { AgentScenario, ClusterScenario } from '../scenario.ts';
+import type { AgentScenario } from '../scenario.ts';
 import { metaDataScenario } from './agent/meta-data.ts';
 import { missingFilesScenario } from './agent/missing-files.ts';
 import { hungServerScenario } from './agent/hangs.ts';
@@ -19,26 +19,8 @@ import { startTwiceScenario } from './agent/start-twice.ts';
 import { stopPromotedScenario } from './agent/stop-promoted.ts';
 import { stopTwiceScenario } from './agent/stop-twice.ts';
 import { workerDiesScenario } from './agent/worker-dies.ts';
-import { corosyncDiesScenario } from './cluster/corosync-dies.ts';
-import { diskErrorsScenario } from './cluster/disk-errors.ts';
-import { failoverToEachGuestScenario } from './cluster/each-guest.ts';
-import { manualMoveScenario } from './cluster/move.ts';
-import { frozenGuestScenario } from './cluster/pause.ts';
-import { nodePowerLossScenario } from './cluster/power.ts';
-import { networkPartitionScenario } from './cluster/partition.ts';
-import { standbyScenario } from './cluster/standby.ts';
-import { stopClusterScenario } from './cluster/stop-cluster.ts';
-import { failbackScenario } from './cluster/failback.ts';
-import { serviceKilledScenario } from './service/killed.ts';
-import { leaderPauseScenario } from './service/pause.ts';
-import { leaderPowerLossScenario } from './service/power.ts';
-import { leaderPartitionScenario } from './service/partition.ts';
-import { stopServiceScenario } from './service/stop-cluster.ts';
-import { leaderFailbackScenario } from './service/failback.ts';
-import { resourceCrashScenario } from './cluster/crash.ts';
-import { repeatedCrashScenario } from './cluster/repeated-crash.ts';
-import { unplugCableScenario } from './cluster/unplug.ts';
-import { stopSingleUnitScenario } from './service/unit-stops.ts';
+import { serviceScenarios } from './service.ts';
+import { clusterScenarios } from './cluster.ts';
 
 /** The agent scenarios in run order, keyed by `--only` name. To add one, create its file and list it here. */
 export const agentScenarios: Readonly<Record<string, AgentScenario>> = {
@@ -60,40 +42,6 @@ export const agentScenarios: Readonly<Record<string, AgentScenario>> = {
   'promote-demote': promoteDemoteScenario,
   'stop-promoted': stopPromotedScenario,
   'promoted-dies': promotedDiesScenario,
-};
-
-/** The Pacemaker cluster scenarios. This order fences each node of a two-node cluster at least once. */
-export const clusterScenarios: Readonly<Record<string, ClusterScenario>> = {
-  standby: standbyScenario,
-  move: manualMoveScenario,
-  'each-guest': failoverToEachGuestScenario,
-  crash: resourceCrashScenario,
-  'repeated-crash': repeatedCrashScenario,
-  unplug: unplugCableScenario,
-  power: nodePowerLossScenario,
-  failback: failbackScenario,
-  pause: frozenGuestScenario,
-  'corosync-dies': corosyncDiesScenario,
-  'stop-cluster': stopClusterScenario,
-  partition: networkPartitionScenario,
-  'disk-errors': diskErrorsScenario,
-};
-
-/** The scenarios for a service that runs without Pacemaker. */
-export const serviceScenarios: Readonly<Record<string, ClusterScenario>> = {
-  'stop-cluster': stopServiceScenario,
-  'unit-stops': stopSingleUnitScenario,
-  killed: serviceKilledScenario,
-  unplug: {
-    ...unplugCableScenario,
-    message: (guest, _, network) => `fails over when ${guest} is disconnected from network ${network}`,
-    buildsOn: ['stop-cluster'],
-    hint: undefined,
-  },
-  power: leaderPowerLossScenario,
-  failback: leaderFailbackScenario,
-  pause: leaderPauseScenario,
-  partition: leaderPartitionScenario,
 };
 
 /** The pseudo-scenario that predicts failovers and warns about configuration risks. */

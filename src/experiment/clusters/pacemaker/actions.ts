@@ -1,5 +1,5 @@
-import type { AgentActionLogEntry } from '../cluster-tools.ts';
 import { parsePacemakerEvent } from './events.ts';
+import type { AgentActionLogEntry } from '../../history/actions.ts';
 
 /**
  * Maps Pacemaker's result strings to agent exit codes, which the journal does not include. The strings come from

@@ -1,10 +1,11 @@
 import { findElementsByTag, getElementId, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import { listSelfAndDescendants, parseCibNodeNames } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { getChildElements, findElement, type Element, renderXmlElement, parseXml } from '../../../formats/xml.ts';
-import type { ResourceExpectation, TopLevelResource } from '../inspection.ts';
+import type { TopLevelResource } from '../inspection.ts';
 import { getElementIdOrName, getParentElement, type RemovableCibSetting } from './scheduler.ts';
 import { isSequentialSet, listSetMemberIds } from './constraint-pairs.ts';
 import { listServiceSettings } from './service-settings.ts';
+import type { ResourceExpectation } from '../../history/cluster-state.ts';
 
 /* Generates the single configuration edits that are searched for a fix. This file does no I/O. */
 

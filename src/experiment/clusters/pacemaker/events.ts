@@ -1,4 +1,4 @@
-import type { ClusterEvent } from '../cluster-tools.ts';
+import type { ClusterEvent } from '../../history/events.ts';
 
 type State = ClusterEvent['state'];
 

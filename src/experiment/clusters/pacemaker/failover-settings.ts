@@ -7,7 +7,8 @@ import { isClusterManaged } from '../../../drivers/manual-cluster.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { runOrThrow } from '../../../util/run-or-throw.ts';
-import type { FailoverSettings, TopLevelResource } from '../inspection.ts';
+import type { TopLevelResource } from '../inspection.ts';
+import type { FailoverSettings } from '../../history/cluster-state.ts';
 
 /**
  * Implements `ClusterInspector.readFailoverSettings`. corosync's runtime values include its defaults and the

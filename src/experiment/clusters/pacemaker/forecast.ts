@@ -6,18 +6,13 @@ import { CommandFailedError, LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { runOrThrow } from '../../../util/run-or-throw.ts';
 import { sh } from '../../../model/sh.ts';
-import type {
-  CandidateFix,
-  FailoverForecast,
-  PredictedViolation,
-  ResourceExpectation,
-  TopLevelResource,
-} from '../inspection.ts';
+import type { CandidateFix, FailoverForecast, PredictedViolation, TopLevelResource } from '../inspection.ts';
 import { listGuestsWhereActive } from '../instances.ts';
-import { listServiceResourceIds, findUnmetExpectation } from '../expectation.ts';
-import { describeViolation } from '../../verdict/render/violations.ts';
+import { listServiceResourceIds, findUnmetExpectation } from '../../history/expectation.ts';
+import { describeViolation } from '../../report/wording/violations.ts';
 import { type CibEdit, listStartOrderEdits, listPlacementEdits, addCibConstraint } from './edits.ts';
 import { describeBlockingSettings, listPredictedActiveGuests, runCrmSimulate } from './scheduler.ts';
+import type { ResourceExpectation } from '../../history/cluster-state.ts';
 
 /*
  * Checks the expectations against simulated failures. After a violation, searches for a single edit that satisfies

@@ -1,11 +1,9 @@
-import { mergeFenceHistories } from '../../../drivers/clusters/view.ts';
+import { mergeFenceHistories, type ClusterView, describeClusterProblems } from '../../../drivers/clusters/view.ts';
 import { quoteArgv, renderShellVariables } from '../../../util/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toPlainText } from '../../../util/text.ts';
 import {
-  type ResourceActivity,
-  type ReportedClusterState,
   type GuestReading,
   type ClusterMembers,
   ocfExitCodes,
@@ -15,7 +13,6 @@ import {
   type GuestScriptRunner,
 } from '../inspection.ts';
 import { showUnitScript, parseUnitProperties } from '../../../drivers/clusters/units.ts';
-import { type ClusterView, describeClusterProblems } from '../../../drivers/clusters/view.ts';
 import { listGuestsWhereActive } from '../instances.ts';
 import { builtInAgentReason } from './agent-calls.ts';
 import { initialCibFile } from '../../../drivers/clusters/pacemaker/cib.ts';
@@ -25,6 +22,7 @@ import {
   isPacemakerIdle,
 } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { maskSecrets } from '../../../model/secrets.ts';
+import type { ResourceActivity, ReportedClusterState } from '../../history/cluster-state.ts';
 
 /*
  * Reads a guest's actual state for the observer: units from systemd, IP addresses from the kernel, and everything

@@ -1,6 +1,6 @@
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { isServiceLeader } from '../../../drivers/clusters/service/view.ts';
-import type { ClusterEvent } from '../cluster-tools.ts';
+import type { ClusterEvent } from '../../history/events.ts';
 
 /*
  * The journal does not show which guests are healthy or which is leader, so `lab` adds lines to the report's log.

@@ -6,19 +6,14 @@ import { assertDefined } from '../../../util/assert-defined.ts';
 import { sh } from '../../../model/sh.ts';
 import { pluralize } from '../../../util/text.ts';
 import type { ClusterTestAdapter } from '../cluster-tools.ts';
-import type {
-  ResourceActivity,
-  ReportedClusterState,
-  GuestReading,
-  ClusterInspector,
-  TopLevelResource,
-} from '../inspection.ts';
+import type { GuestReading, ClusterInspector, TopLevelResource } from '../inspection.ts';
 import { showUnitScript, parseUnitProperties, toFullUnitName } from '../../../drivers/clusters/units.ts';
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { healthCheckArgv, parseHealthResult } from '../../../drivers/clusters/service/health.ts';
 import { isServiceLeader, buildServiceClusterView } from '../../../drivers/clusters/service/view.ts';
 import { parseHealthLogLine } from './events.ts';
 import killUnits from './kill-units.sh';
+import type { ResourceActivity, ReportedClusterState } from '../../history/cluster-state.ts';
 
 /** With default settings, a Patroni election takes up to 40 s. */
 const electionTimeoutMs = 60_000;

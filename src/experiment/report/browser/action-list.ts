@@ -1,4 +1,4 @@
-import type { AgentAction } from '../actions.ts';
+import type { AgentAction } from '../../history/actions.ts';
 import type { ReportData } from '../data.ts';
 import { getActionEndTime, type ReportFocus } from './cause.ts';
 import { getPageElement } from './elements.ts';

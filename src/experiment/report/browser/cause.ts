@@ -1,6 +1,6 @@
-import type { AgentAction } from '../actions.ts';
+import type { AgentAction } from '../../history/actions.ts';
 import type { TimedVerdict, ReportData } from '../data.ts';
-import type { ReportLogEntry } from '../log-entry.ts';
+import type { ReportLogEntry } from '../../history/log-entry.ts';
 import type { TimeRange } from './time-scale.ts';
 
 /** A point in the report to scroll to and highlight, usually the cause of a failure. */

@@ -1,5 +1,5 @@
 import type { ReportData } from '../data.ts';
-import type { ReportLogEntry } from '../log-entry.ts';
+import type { ReportLogEntry } from '../../history/log-entry.ts';
 import type { ReportFocus } from './cause.ts';
 import { getPageElement } from './elements.ts';
 import { createHtmlElement, TimedRowList, createTimeAndSourceCells } from './rows.ts';

@@ -1,5 +1,5 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import type { ScenarioPhase, Violation } from '../violation.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import type { ScenarioPhase, Violation } from '../../history/violation.ts';
 import { checkClientHistory, checkClientRead, checkProbeHistory } from './clients.ts';
 import { checkConvergence } from './convergence.ts';
 import { checkFailback } from './failback.ts';

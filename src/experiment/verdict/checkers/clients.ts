@@ -1,13 +1,18 @@
-import { listAcknowledgedWrites, listSuccessfulReads } from '../../checkers/completed-requests.ts';
-import { getLongestOutageMs, listOutages } from '../../checkers/downtime.ts';
-import { findDuplicateValues } from '../../checkers/duplicate-writes.ts';
-import { findLostWrites } from '../../checkers/lost-writes.ts';
-import { findActiveInstanceOverlaps } from '../../checkers/single-active.ts';
-import type { ClientOperation } from '../../clients/start-clients.ts';
-import type { ClientHistory, FaultHistory, ObservationPeriod, ProbeHistory } from '../../failover/history.ts';
-import { listFormerHolders, listGuestsHoldingResource } from '../../failover/samples.ts';
+import {
+  listAcknowledgedWrites,
+  listSuccessfulReads,
+  type ClientOperation,
+  type ClientHistory,
+  type ProbeHistory,
+} from '../../history/requests.ts';
+import { getLongestOutageMs, listOutages } from '../outages.ts';
+import { findDuplicateValues } from './duplicate-writes.ts';
+import { findLostWrites } from './lost-writes.ts';
+import { findActiveInstanceOverlaps } from './single-active.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listFormerHolders, listGuestsHoldingResource } from '../../history/samples.ts';
 import { findTypicalError, getClientEpoch } from '../requests.ts';
-import type { Violation } from '../violation.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** Counts the acknowledged writes that are missing from the last read, and those missing only from earlier ones. */
 export function countLostWrites({ operations }: ClientHistory): { count: number; staleCount: number } {

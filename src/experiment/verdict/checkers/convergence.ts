@@ -1,6 +1,6 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
 import { assessPeriod } from '../assess-period.ts';
-import type { Violation } from '../violation.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** Checks that the cluster reached the expected state by the end of a period. */
 export function checkConvergence(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {

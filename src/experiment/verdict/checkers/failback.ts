@@ -1,6 +1,6 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../failover/samples.ts';
-import type { Violation } from '../violation.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../history/samples.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /**
  * Checks that a rebooted node does not take the service back from a healthy one, which causes a second outage.

@@ -1,6 +1,6 @@
-import type { FailedAction, FailoverRule, FaultHistory, ObservationPeriod } from '../../failover/history.ts';
+import type { FailedAction, FailoverRule, FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
 import { isResolvedByRejoin } from '../rejoin.ts';
-import type { Violation } from '../violation.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** @param rule - undefined before the fault */
 function isUnexpectedFailure({ what, guest }: FailedAction, rule: FailoverRule | undefined): boolean {

@@ -1,7 +1,7 @@
-import { listErrorBursts } from '../../checkers/error-bursts.ts';
-import type { FaultHistory } from '../../failover/history.ts';
+import { listErrorBursts } from './error-bursts.ts';
+import type { FaultHistory } from '../../history/fault-history.ts';
 import { findTypicalError, getClientEpoch } from '../requests.ts';
-import type { Violation } from '../violation.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /**
  * Checks whether it is up to the clients to avoid the faulty node, so that their failures say nothing about the

@@ -1,6 +1,6 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import { listGuestsByPowerState, listGuestsThatLostPower } from '../../failover/samples.ts';
-import type { Violation } from '../violation.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listGuestsByPowerState, listGuestsThatLostPower } from '../../history/samples.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** Checks that the fault was injected and, if it halts its victims, that the samples show it. */
 export function checkFaultEffect(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {

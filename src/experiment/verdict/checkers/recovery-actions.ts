@@ -1,5 +1,5 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import type { Violation } from '../violation.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** Checks that the fault could be cleared, and that the nodes could be brought back as an administrator would. */
 export function checkRecoveryAction(_: FaultHistory, { after, error }: ObservationPeriod): readonly Violation[] {

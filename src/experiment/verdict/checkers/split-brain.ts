@@ -1,6 +1,6 @@
-import type { ClusterSample, FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import { listFormerHolders, listGuestsHoldingResource, listGuestsThatLostPower } from '../../failover/samples.ts';
-import type { Violation } from '../violation.ts';
+import type { ClusterSample, FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listFormerHolders, listGuestsHoldingResource, listGuestsThatLostPower } from '../../history/samples.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** No cluster can move a resource to another guest and back within this time. */
 const minRoundTripMs = 2000;

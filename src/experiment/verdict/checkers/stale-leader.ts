@@ -1,7 +1,7 @@
-import { listAcknowledgedWrites } from '../../checkers/completed-requests.ts';
-import type { ClusterSample, FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../failover/samples.ts';
-import type { Violation } from '../violation.ts';
+import { listAcknowledgedWrites } from '../../history/requests.ts';
+import type { ClusterSample, FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../history/samples.ts';
+import type { Violation } from '../../history/violation.ts';
 import { checkClientData } from './clients.ts';
 import { checkSplitBrain, findSplitBrains } from './split-brain.ts';
 

@@ -1,6 +1,6 @@
-import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
-import { listGuestsThatLostPower } from '../../failover/samples.ts';
-import type { Violation } from '../violation.ts';
+import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
+import { listGuestsThatLostPower } from '../../history/samples.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /**
  * Checks that no node lost power unless the fault justified it. The failed stop that leads to fencing may not be

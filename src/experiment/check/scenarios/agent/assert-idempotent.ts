@@ -1,7 +1,7 @@
 import { poll } from '../../../../util/poll.ts';
-import type { GuestProcess } from '../../../subreaper.ts';
-import { type AgentUnderTest, AgentViolationError } from '../../agent-under-test.ts';
-import { findMainProcess, isSleepProcess } from '../../processes.ts';
+import type { GuestProcess } from '../../agents/subreaper.ts';
+import { type AgentUnderTest, AgentViolationError } from '../../agents/agent-under-test.ts';
+import { findMainProcess, isSleepProcess } from '../../agents/processes.ts';
 
 /** How long a helper such as send_arp, or a second server that finds its port in use, may take to exit. */
 const settleTimeoutMs = 10_000;

@@ -2,8 +2,8 @@ import { ocfExitCodes } from '../../../clusters/inspection.ts';
 import { LabError } from '../../../../model/errors.ts';
 import { formatElapsed } from '../../../../util/text.ts';
 import { pollIgnoringFailures } from '../../../../util/poll.ts';
-import { healthyMonitorCodes, AgentViolationError } from '../../agent-under-test.ts';
-import { findMainProcess, describeLeftoverProcesses } from '../../processes.ts';
+import { healthyMonitorCodes, AgentViolationError } from '../../agents/agent-under-test.ts';
+import { findMainProcess, describeLeftoverProcesses } from '../../agents/processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 /** A slower monitor is assumed to time out, which counts as detecting the hang. */

@@ -1,6 +1,6 @@
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
-import { AgentViolationError } from '../../agent-under-test.ts';
-import { describeLeftoverProcesses } from '../../processes.ts';
+import { AgentViolationError } from '../../agents/agent-under-test.ts';
+import { describeLeftoverProcesses } from '../../agents/processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 /**

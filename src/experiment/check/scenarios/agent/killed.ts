@@ -1,4 +1,4 @@
-import { healthyMonitorCodes, AgentViolationError } from '../../agent-under-test.ts';
+import { healthyMonitorCodes, AgentViolationError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const serverKilledScenario: AgentScenario = {

@@ -1,5 +1,5 @@
-import { findMainProcess } from '../../processes.ts';
-import { NotApplicableError, healthyMonitorCodes } from '../../agent-under-test.ts';
+import { findMainProcess } from '../../agents/processes.ts';
+import { NotApplicableError, healthyMonitorCodes } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const mainProcessDiesScenario: AgentScenario = {

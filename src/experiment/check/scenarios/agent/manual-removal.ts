@@ -1,5 +1,5 @@
 import type { Argv } from '../../../../model/host.ts';
-import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agent-under-test.ts';
+import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 import { LabError } from '../../../../model/errors.ts';
 

@@ -1,7 +1,7 @@
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
 import { getChildElements, findElement } from '../../../../formats/xml.ts';
-import { NotApplicableError, AgentViolationError } from '../../agent-under-test.ts';
-import { readAgentMetaData } from '../../meta-data.ts';
+import { NotApplicableError, AgentViolationError } from '../../agents/agent-under-test.ts';
+import { readAgentMetaData } from '../../agents/meta-data.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const metaDataScenario: AgentScenario = {

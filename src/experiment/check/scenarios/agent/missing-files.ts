@@ -2,9 +2,9 @@ import { ocfExitCodes } from '../../../clusters/inspection.ts';
 import { getChildElements, findElement } from '../../../../formats/xml.ts';
 import { quoteArgv } from '../../../../util/quote.ts';
 import { sh } from '../../../../model/sh.ts';
-import { type AgentUnderTest, NotApplicableError, AgentViolationError } from '../../agent-under-test.ts';
-import { readAgentMetaData } from '../../meta-data.ts';
-import { describeLeftoverProcesses } from '../../processes.ts';
+import { type AgentUnderTest, NotApplicableError, AgentViolationError } from '../../agents/agent-under-test.ts';
+import { readAgentMetaData } from '../../agents/meta-data.ts';
+import { describeLeftoverProcesses } from '../../agents/processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
 import printIfRenamableScript from './print-if-renamable.sh';
 

@@ -1,4 +1,4 @@
-import { NotApplicableError } from '../../agent-under-test.ts';
+import { NotApplicableError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const mountBusyScenario: AgentScenario = {

@@ -1,6 +1,6 @@
 import { sh } from '../../../../model/sh.ts';
-import { NotApplicableError, healthyMonitorCodes } from '../../agent-under-test.ts';
-import { findMainProcess } from '../../processes.ts';
+import { NotApplicableError, healthyMonitorCodes } from '../../agents/agent-under-test.ts';
+import { findMainProcess } from '../../agents/processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
 import pidFiles from './pid-files.sh';
 

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
-import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agent-under-test.ts';
+import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 /** Limits the start action, since many agents wait for their server until Pacemaker kills them. */

@@ -1,6 +1,6 @@
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
 import type { AgentScenario } from '../../scenario.ts';
-import { AgentViolationError } from '../../agent-under-test.ts';
+import { AgentViolationError } from '../../agents/agent-under-test.ts';
 import { assertIdempotent } from './assert-idempotent.ts';
 
 export const promoteDemoteScenario: AgentScenario = {

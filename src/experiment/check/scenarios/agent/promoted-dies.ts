@@ -1,4 +1,4 @@
-import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agent-under-test.ts';
+import { NotApplicableError, healthyMonitorCodes, AgentViolationError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const promotedDiesScenario: AgentScenario = {

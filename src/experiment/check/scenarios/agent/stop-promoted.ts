@@ -1,5 +1,5 @@
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
-import { AgentViolationError } from '../../agent-under-test.ts';
+import { AgentViolationError } from '../../agents/agent-under-test.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 export const stopPromotedScenario: AgentScenario = {

@@ -1,6 +1,6 @@
 import { poll } from '../../../../util/poll.ts';
-import { NotApplicableError, healthyMonitorCodes } from '../../agent-under-test.ts';
-import { isSleepProcess, findMainProcess } from '../../processes.ts';
+import { NotApplicableError, healthyMonitorCodes } from '../../agents/agent-under-test.ts';
+import { isSleepProcess, findMainProcess } from '../../agents/processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
 
 /** How long a server may take to recover from losing a worker. */

@@ -1,4 +1,4 @@
-import type { ReportLogEntry } from '../../log-entry.ts';
+import type { ReportLogEntry } from '../../../history/log-entry.ts';
 import { reportPalette } from '../colours.ts';
 import { createSvgElement, createSvgText } from '../elements.ts';
 import { type ChartPartRenderer, drawPartHeading } from './part.ts';

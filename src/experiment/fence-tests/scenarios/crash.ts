@@ -1,0 +1,47 @@
+import { faultsByName } from '../../faults/all.ts';
+import type { HostCommand } from '../../faults/commands.ts';
+import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
+import { appendLabSelectionFlags, type Session } from '../../../context/session.ts';
+import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
+import { assertFenceOutcome } from '../fence-outcome.ts';
+
+/** Maps each `--by` value to the fault that it injects. */
+export const faultNameByCrashMethod = { panic: 'panic', pause: 'pause', destroy: 'power' } as const;
+
+/**
+ * Creates the `--crash GUEST` scenario, in which one guest fails abruptly.
+ * @throws InvalidInputError
+ */
+export function createCrashScenario(
+  lab: Lab,
+  guest: string,
+  method: keyof typeof faultNameByCrashMethod,
+  session: Session,
+): FenceScenario {
+  const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
+  const fault = faultsByName[faultNameByCrashMethod[method]];
+  if (fault.requiresVm && hasContainerGuests(lab))
+    throw createFenceTestInputError(
+      'cannot trigger a kernel panic in a container, which has no kernel of its own',
+      'to power off the guest instead, run: ' +
+        appendLabSelectionFlags(`lab fence-test --crash ${guest} --by destroy`, session),
+    );
+  // These faults do not use the ID, and fencing the guest clears them.
+  const commands = fault.buildCommands({ lab, id: '', args: [guest], options: {} });
+  const injectCommands = commands.on.map((host): HostCommand => [host, commands.inject]);
+  return {
+    name: `${method}-${guest}`,
+    title: `Crash ${guest} (${method}) and wait for fencing`,
+    message:
+      `inject a "${faultNameByCrashMethod[method]}" fault on ${guest}; ` +
+      'the cluster must detect the failure and fence the node',
+    powersOff: guest,
+    victim,
+    survivor,
+    injectCommands,
+    async run(observer) {
+      await observer.run(injectCommands);
+      await assertFenceOutcome(observer, [victim]);
+    },
+  };
+}

@@ -1,0 +1,162 @@
+import type { ActiveState } from './cluster-state.ts';
+
+/** When a violation occurred: before the fault, while it was active, or after it was cleared. */
+export type ScenarioPhase = 'setup' | 'fault' | 'recovery';
+
+interface Placement {
+  /** A top-level resource's ID. */
+  resource: string;
+  state: ActiveState;
+  /** The nodes where the resource is active. */
+  nodes: readonly string[];
+}
+
+/** A description supplied by the cluster stack, an agent test or a configuration check. */
+interface Described {
+  detail: string;
+}
+
+/** The clients' most common error message, if they printed any. */
+interface ClientError {
+  error?: string;
+}
+
+/** `failed` of the `requests` in a period of `ms` failed, and the others succeeded. */
+interface PartialOutage extends ClientError {
+  requests: number;
+  failed: number;
+  ms: number;
+}
+
+/** The data that each type of violation carries. Durations are in milliseconds. */
+interface ViolationFields {
+  /** A single-instance resource is active on several nodes. `reasons` are the probes' explanations. */
+  'split-brain': Placement & { reasons: readonly string[] };
+  'not-running': Omit<Placement, 'nodes'>;
+  /** The resource stayed on a node that it had to leave. */
+  'not-moved': Placement;
+  'not-colocated': Placement & { server: Readonly<Placement> };
+  /** A clone has fewer instances than before the fault. */
+  'missing-instances': Placement;
+  /** The cluster reports the resource on other nodes than those where it is really active. */
+  'state-mismatch': Placement & { reportedNodes: readonly string[]; reasons: readonly string[] };
+  unreachable: { resource: string; node: string; server: string; endpoint: string; reason: string; hasMoved: boolean };
+  'replica-disconnected': { resource: string; node: string; primary: string };
+  /** No replica has a promotion score. */
+  'no-promotable-replica': { resource: string };
+  'action-failed': Described & { resource: string; node: string; primitive: string; action: string };
+  /** The cluster did not notice the fault. */
+  undetected: { ms: number };
+  /** A node cannot be fenced, or was not fenced when it had to be. */
+  fencing: Described;
+  /** `expected` lists the nodes of which exactly one had to be fenced. */
+  'unexpected-fencing': { node: string; expected: readonly string[] };
+  unhealthy: Described;
+  /** The cluster never settles. */
+  unstable: object;
+  /** `count` writes are missing from the final read. Another `staleCount` were missing only from earlier reads. */
+  'lost-writes': { count: number; staleCount: number; acknowledged: number };
+  'duplicate-writes': { count: number };
+  /** The read client kept failing after the cluster had settled. `movedTo` is the guest that took over, if any. */
+  'read-failed': ClientError & { movedTo?: string };
+  /** Some requests kept failing after the failover. */
+  'failing-requests': PartialOutage;
+  /**
+   * The clients went without a response, or without an acknowledged write, for too long. `endpoints` is set if the
+   * probe measured it.
+   */
+  downtime: ClientError & { ms: number; limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
+  /** The clients saw several instances acknowledge writes at the same time. */
+  'concurrent-writers': { instances: readonly string[] };
+  /** A resource agent broke the rule of an agent scenario. `resource` is the primitive. */
+  'agent-bug': Described & { resource: string };
+  /** A rule could not be evaluated, so the scenario proves nothing. */
+  inconclusive: Described;
+  /** A crashed primary needs manual recovery before it can rejoin as a replica. */
+  'former-primary': { resource: string; node: string };
+  /** A rebooted node took the service back from a healthy one. */
+  failback: { node: string; successor: string };
+  /** A replaced leader claimed to lead for `ms`, then stepped down by itself. `writes` were acknowledged and kept. */
+  'stale-leader': { resource: string; node: string; ms: number; writes?: number };
+  /** Some requests failed for as long as the fault lasted, because the clients kept choosing the faulty node. */
+  'faulty-node-errors': PartialOutage;
+  /** A part of the service that `lab` cannot observe, and therefore does not test. */
+  'blind-spot': Described;
+  /** A setting or behaviour that broke no rule here, but may do so in production. Each `topic` is reported once. */
+  risk: Described & { topic?: string };
+}
+
+export type ViolationType = keyof ViolationFields;
+
+interface ViolationContext {
+  readonly resource?: string;
+  /** The node at fault, if there is a single one. */
+  readonly node?: string;
+  /** Omitted if the violation does not come from a fault history. */
+  readonly phase?: ScenarioPhase;
+  /** Set if the cluster was left in this state, with no fault active. */
+  readonly persists?: boolean;
+  /** The usual remedy, if the check that found the violation knows it. */
+  readonly hint?: string;
+}
+
+/** A broken rule, as plain data. `render/` turns it into a sentence. */
+export type Violation<Type extends ViolationType = ViolationType> = {
+  [Name in Type]: ViolationContext & { readonly type: Name } & Readonly<ViolationFields[Name]>;
+}[Type];
+
+/**
+ * Violations in different categories have independent causes. Within `availability`, one violation in a scenario
+ * usually leads to the others. An `advisory` never fails a scenario.
+ */
+export type ViolationCategory = 'data' | 'exclusivity' | 'availability' | 'inconclusive' | 'advisory';
+
+/** Each type's category. Within a category, the symptoms that a client would notice come before their causes. */
+export const violationCategories: Readonly<Record<ViolationType, ViolationCategory>> = {
+  'lost-writes': 'data',
+  'duplicate-writes': 'data',
+  'split-brain': 'exclusivity',
+  'concurrent-writers': 'exclusivity',
+  'not-running': 'availability',
+  'not-moved': 'availability',
+  'not-colocated': 'availability',
+  'state-mismatch': 'availability',
+  unreachable: 'availability',
+  'missing-instances': 'availability',
+  'replica-disconnected': 'availability',
+  'unexpected-fencing': 'availability',
+  'action-failed': 'availability',
+  undetected: 'availability',
+  fencing: 'availability',
+  unhealthy: 'availability',
+  'no-promotable-replica': 'availability',
+  unstable: 'availability',
+  'read-failed': 'availability',
+  downtime: 'availability',
+  'failing-requests': 'availability',
+  'agent-bug': 'availability',
+  inconclusive: 'inconclusive',
+  'former-primary': 'advisory',
+  failback: 'advisory',
+  'stale-leader': 'advisory',
+  'faulty-node-errors': 'advisory',
+  'blind-spot': 'advisory',
+  risk: 'advisory',
+};
+
+/** Checks whether a violation is only that requests failed. The cluster's state does not say why. */
+export const isRequestViolation = (
+  violation: Violation,
+): violation is Violation<'read-failed' | 'downtime' | 'failing-requests'> =>
+  ['read-failed', 'downtime', 'failing-requests'].includes(violation.type);
+
+/** Checks whether a violation means that a resource is not where it should be. The scheduler may know why. */
+export const isPlacementViolation = ({ type }: Violation): boolean =>
+  ['not-running', 'not-moved', 'not-colocated', 'state-mismatch'].includes(type);
+
+/** Sorts the earliest phase first, and within a phase the symptom before its causes. */
+export function sortViolations(violations: readonly Violation[]): readonly Violation[] {
+  const phaseRank = ({ phase }: Violation) => ['setup', 'fault', 'recovery', undefined].indexOf(phase);
+  const typeRank = ({ type }: Violation) => Object.keys(violationCategories).indexOf(type);
+  return violations.toSorted((a, b) => phaseRank(a) - phaseRank(b) || typeRank(a) - typeRank(b));
+}

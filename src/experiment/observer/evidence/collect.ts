@@ -1,0 +1,114 @@
+import { getHostAddressOrDefault, type Lab } from '../../../config/lab.ts';
+import { isExpectedFailure } from '../../../model/errors.ts';
+import type { ClusterUnderTest } from '../cluster-under-test.ts';
+import type { ClusterSample, FaultHistory } from '../../history/fault-history.ts';
+import { listFormerHolders, listGuestsByPowerState } from '../../history/samples.ts';
+import type { FailureEvidence, EvidenceByCategory } from '../../history/evidence.ts';
+import {
+  sortViolations,
+  type Violation,
+  type ViolationCategory,
+  violationCategories,
+} from '../../history/violation.ts';
+import { type FailureContext, readClusterEvidence } from './cluster.ts';
+import { type FailingServer, findFailingServer, identifyServer } from './failing-server.ts';
+import { readFileEvidence } from './files.ts';
+import { readLocalDataEvidence } from './local-data.ts';
+import { readLogEvidence } from './logs.ts';
+import { findMountOrderEvidence } from './mount-order.ts';
+import { readSocketEvidence } from './sockets.ts';
+import { readWrapperEvidence } from './wrapper-units.ts';
+
+/** The clients start shortly before the recording does. */
+const clientLeadMs = 2000;
+
+/** Records a failed read as evidence, so that it neither hides the violation nor goes unnoticed. */
+const orUnavailable = (
+  source: string,
+  reading: Promise<readonly FailureEvidence[]>,
+): Promise<readonly FailureEvidence[]> =>
+  reading.catch((error: unknown) => {
+    if (!isExpectedFailure(error)) throw error;
+    return [{ type: 'unavailable', source, reason: error.message.replace(/\n.*/s, '') }];
+  });
+
+const listProbeAddresses = ({ networks, firstHost: host }: Lab) =>
+  networks.map((network) => getHostAddressOrDefault({ host, network }));
+
+/** @param since - when the fault was injected, in epoch milliseconds */
+async function examineServer({ context: { lab, hosts } }: ClusterUnderTest, server: FailingServer, since?: number) {
+  const { node, units } = server;
+  const evidence = await Promise.all([
+    orUnavailable(`the units on ${node}`, readWrapperEvidence(hosts.host(node), units)),
+    orUnavailable(`the logs on ${node}`, readLogEvidence(hosts, server, listProbeAddresses(lab), since)),
+    orUnavailable(`the files on ${node}`, readFileEvidence(hosts, server)),
+  ]);
+  return evidence.flat();
+}
+
+async function readServerEvidence({ tested, history, sample, violations }: FailureContext) {
+  const { endpoints } = tested.observer;
+  const server = findFailingServer(history, sample, violations, { resources: tested.resources, endpoints });
+  if (!server) return [];
+  const { node } = server;
+  const unreachable = violations
+    .filter((violation) => violation.type === 'unreachable')
+    .find((item) => item.node === node);
+  const endpoint = endpoints.find((candidate) => candidate.server === unreachable?.server);
+  const address = unreachable?.endpoint.replace(/:.*/, '') ?? '';
+  const sockets =
+    endpoint &&
+    orUnavailable(`the sockets on ${node}`, readSocketEvidence(tested.context.hosts.host(node), endpoint, address));
+  return [...((await sockets) ?? []), ...(await examineServer(tested, server, history.periods[1]?.at))];
+}
+
+/** A replicated service is meant to write to local disks, so this applies only to one that moves with its data. */
+async function readDataEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
+  const resources = tested.resources.filter(({ id }) => history.rule?.affectedResources.includes(id));
+  const mountOrder = findMountOrderEvidence(resources, tested.observer.endpoints);
+  if (mountOrder.length > 0) return mountOrder;
+  const node = resources
+    .flatMap(({ id, isSingle }) => (isSingle ? listFormerHolders(history, id) : []))
+    .find((name) => listGuestsByPowerState(sample, 'on').includes(name));
+  if (node === undefined || resources.some(({ isPromotable }) => isPromotable)) return [];
+  const since = (history.periods[0]?.at ?? 0) - clientLeadMs;
+  return orUnavailable(
+    `the files on ${node}`,
+    readLocalDataEvidence(tested.context.hosts.host(node), resources, since),
+  );
+}
+
+/**
+ * Collects the evidence for violations that have just occurred. Call this before anything is repaired.
+ * @throws InterruptedError
+ */
+export async function collectViolationEvidence(
+  tested: ClusterUnderTest,
+  history: FaultHistory,
+  sample: ClusterSample,
+  all: readonly Violation[],
+): Promise<EvidenceByCategory> {
+  const collect = async (category: ViolationCategory) => {
+    const violations = sortViolations(all.filter(({ type }) => violationCategories[type] === category));
+    if (violations.length === 0) return undefined;
+    const scene = { tested, history, sample, violations };
+    if (category === 'data') return readDataEvidence(scene);
+    const fromCluster = orUnavailable('the cluster configuration', readClusterEvidence(scene));
+    return (await Promise.all([readServerEvidence(scene), fromCluster])).flat();
+  };
+  return {
+    availability: await collect('availability'),
+    exclusivity: await collect('exclusivity'),
+    data: await collect('data'),
+  };
+}
+
+/** Collects the evidence for a resource that failed to start during `lab up`. */
+export async function collectStartupEvidence(tested: ClusterUnderTest): Promise<readonly FailureEvidence[]> {
+  const { barred: [failure] = [], runs } = tested.initialView;
+  if (!failure) return [];
+  const resources = tested.resources.filter(({ primitives }) => primitives.some(({ id }) => id === failure.resource));
+  const workingNode = runs?.get(failure.resource)?.find((name) => name !== failure.guest);
+  const server = { ...identifyServer(resources, []), node: failure.guest, workingNode };
+  return examineServer(tested, server);
+}

@@ -1,0 +1,137 @@
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { assertNotInterrupted } from '../../context/session.ts';
+import { onOutputEnd } from '../../hosts/output-timeout.ts';
+import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
+import { quoteShellWord } from '../../util/quote.ts';
+import {
+  assertUnixText,
+  readFirstLine,
+  parseShebangInterpreter,
+  maxUserProgramOutputBytes,
+  outputLimitMessage,
+} from '../../util/user-program.ts';
+import { invalidInput } from '../../model/errors.ts';
+import type { Argv } from '../../model/host.ts';
+import { formatElapsed } from '../../util/text.ts';
+
+interface ProgramResult {
+  /** How the program failed, such as `exit code 1`. Undefined if it exited with 0. */
+  readonly failure?: string;
+  /** The last line of output, if the program exited with an error. */
+  readonly lastLine?: string;
+  /** Excludes stderr because warnings are not part of a client's response. */
+  readonly stdout: string;
+}
+
+/** How many leading and trailing lines of output a report shows, and how many characters per line. */
+const outputLimits = { first: 10_000, last: 200, characters: 10_000 };
+
+/**
+ * Runs a user-supplied program, then kills any processes it left behind.
+ * @param onLine - receives each line of stdout and stderr; the middle of very long output is omitted
+ * @throws InterruptedError if the signal aborts, which also kills the program
+ */
+export async function runUserProgram(
+  argv: Argv,
+  env: NodeJS.ProcessEnv,
+  timeoutMs: number,
+  signal?: AbortSignal,
+  onLine?: (text: string) => void,
+): Promise<ProgramResult> {
+  assertNotInterrupted({ signal });
+  const child = startProgram(argv, { env, extendEnv: false, stdin: 'ignore' });
+  const kill = () => killProcessGroup(child.pid, 'SIGKILL');
+  const streams = [child.stdout, child.stderr];
+  let stdout = '';
+  let length = 0;
+  for (const stream of streams)
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      length += text.length;
+      if (length > maxUserProgramOutputBytes) kill();
+      else if (stream === child.stdout) stdout += text;
+    });
+  const flushLines = forwardLines(streams, onLine);
+  const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
+  const abortSignals = signal ? [timeout, signal] : [timeout];
+  for (const abortSignal of abortSignals) abortSignal.addEventListener('abort', kill);
+  child.once('exit', kill);
+  // A process outside the group may hold the pipes open. An SSH control master does so until its remote command
+  // exits.
+  onOutputEnd(child, () => streams.forEach((stream) => stream.destroy()));
+  const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
+  for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
+  assertNotInterrupted({ signal });
+  const lastLine = flushLines();
+  if (child.pid === undefined) return { stdout, failure: `failed to start: ${originalMessage}` };
+  if (length > maxUserProgramOutputBytes) return { stdout, failure: outputLimitMessage };
+  if (code === 0) return { stdout };
+  if (timeout.aborted) return { stdout, failure: `timed out after ${formatElapsed(timeoutMs)}` };
+  if (code === undefined) return { stdout, failure: `killed by ${String(fatalSignal)}` };
+  return { stdout, failure: `exit code ${code}`, lastLine: lastLine || undefined };
+}
+
+/**
+ * Forwards the leading lines of the streams as they arrive. Avoids node:readline, which drops the partial last line
+ * of a destroyed stream.
+ * @returns a function that flushes the trailing lines and returns the last non-empty line
+ */
+function forwardLines(streams: readonly Readable[], onLine?: (text: string) => void): () => string {
+  const unfinished = new Map<Readable, string>();
+  const tail: string[] = [];
+  let count = 0;
+  let last = '';
+  function add(lines: readonly string[]): void {
+    for (const fullLine of lines) {
+      const line = fullLine.slice(0, outputLimits.characters);
+      last = line.trim() || last;
+      if (++count <= outputLimits.first) onLine?.(line);
+      else tail.push(line);
+    }
+    tail.splice(0, tail.length - outputLimits.last);
+  }
+  for (const stream of streams)
+    stream.on('data', (text: string) => {
+      const lines = `${unfinished.get(stream) ?? ''}${text}`.split(/\r?\n|\r(?!$)/);
+      unfinished.set(stream, lines.pop()?.slice(0, outputLimits.characters) ?? '');
+      add(lines);
+    });
+  return () => {
+    add([...unfinished.values()].filter(Boolean));
+    if (count > outputLimits.first + outputLimits.last) onLine?.('… (lines omitted)');
+    for (const line of tail) onLine?.(line);
+    return last;
+  };
+}
+
+/** Returns whether the current user may execute a file. */
+export function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false; // access(2) reports denial as an error.
+  }
+}
+
+/** @throws InvalidInputError if lab cannot run this file */
+export function assertRunnableProgram(path: string): void {
+  if (!existsSync(path)) throw invalidInput(path, 'no such file', 'specify the path to an executable');
+  if (statSync(path).isDirectory()) throw invalidInput(path, 'is a directory', 'specify the executables inside it');
+  if (!isExecutable(path)) throw invalidInput(path, 'is not executable', `chmod +x ${quoteShellWord(path)}`);
+  assertUnixText(path);
+  const interpreter = parseShebangInterpreter(readFirstLine(path));
+  // `lab` is always on a test's PATH.
+  if (interpreter === undefined || interpreter === 'lab') return;
+  const directories = [...(process.env.PATH ?? '/usr/bin:/bin').split(':'), '/usr/sbin', '/sbin'];
+  const paths = interpreter.includes('/')
+    ? [interpreter]
+    : directories.map((directory) => join(directory, interpreter));
+  if (!paths.some(isExecutable))
+    throw invalidInput(
+      path,
+      `interpreter ${interpreter} is not installed on this machine`,
+      'install it or correct the shebang line',
+    );
+}

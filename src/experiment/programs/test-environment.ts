@@ -1,0 +1,127 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { writeSshConfig } from '../../api/ssh-config.ts';
+import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
+import type { LabContext } from '../../context/context.ts';
+import type { ResolvedSession } from '../../context/session.ts';
+import { getDrivers } from '../../drivers/index.ts';
+import { startProgram } from '../../hosts/programs.ts';
+import { quoteArgv, renderShellVariables } from '../../util/quote.ts';
+import { controlSocketPath } from '../../hosts/ssh.ts';
+import { getUsername } from '../../labs/creator-file.ts';
+import type { Argv } from '../../model/host.ts';
+import { getSandboxNsenterArgs, readSandboxInitPid } from '../../sandbox/host/start.ts';
+import logCallScript from './log-call.sh';
+
+export interface TestEnvironment {
+  /** The test's environment variables. */
+  readonly env: NodeJS.ProcessEnv;
+  /**
+   * Wraps a test command so that it can reach the guests. With a local sandbox, the command runs in the sandbox's
+   * network namespace.
+   */
+  readonly wrap: (argv: Argv) => Argv;
+  /** The log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */
+  readonly calls: string;
+}
+
+/** Runs "$@" with the file $0 mounted over /etc/hosts. Only that program and its children see the mount. */
+const bindHostsScript = 'mount --bind "$0" /etc/hosts && exec "$@"';
+
+/**
+ * Returns ssh(1) options that make a test share one connection per guest, since connecting to an emulated guest
+ * takes seconds. Each test has its own connections because the guests are reset between tests. A connection to a
+ * fenced guest times out within 15 s.
+ */
+export async function buildSshMultiplexingArgs(): Promise<readonly string[]> {
+  // ssh may not be installed, in which case tests can still use `lab ssh`.
+  const { stderr } = await startProgram(['ssh', '-V'], { buffer: true });
+  // Before OpenSSH 8.5, the control master holds stderr open, so `$(ssh molly ls 2>&1)` would block until it exits.
+  if (/^OpenSSH_([1-7]\.|8\.[0-4])/.test(stderr)) return [];
+  const path = `ControlPath="${controlSocketPath(randomBytes(4).toString('hex')).replaceAll('%', '%%')}-%C"`;
+  const settings = [path, 'ControlMaster=auto', 'ControlPersist=10', 'ServerAliveInterval=5', 'ServerAliveCountMax=2'];
+  return settings.flatMap((setting) => ['-o', setting]);
+}
+
+/**
+ * Renders /etc/hosts for tests in a sandbox's network namespace. The first match wins, so the local hostname
+ * resolves to the address at which guests can reach the test.
+ * @param userHosts - the contents of the user's /etc/hosts
+ * @param machine - the local hostname
+ */
+export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostname()): string {
+  const guests = lab.guests.map(({ name, address }) => `${address} ${name}`);
+  return [
+    '127.0.0.1 localhost',
+    ...guests,
+    `${getHostAddressOrDefault(scopeLabToHost(lab))} ${machine}`,
+    userHosts,
+  ].join('\n');
+}
+
+/** Checks whether tests and clients run in the sandbox's network, and so can reach every address in the lab. */
+export const canJoinLabNetwork = ({ sandbox, lab }: LabContext): boolean =>
+  sandbox !== undefined && sandbox.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'host';
+
+/**
+ * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
+ * addresses, and access to the sandbox network.
+ * @param sshOptions - extra options for `ssh` and `scp`
+ */
+export async function prepareTestEnvironment(
+  context: LabContext,
+  sshOptions: readonly string[] = [],
+): Promise<TestEnvironment> {
+  const { session, lab, hosts, sandbox } = context;
+  const baseEnv = session.env ?? process.env;
+  const { path: config } = await writeSshConfig(context);
+  const leader = sandbox && canJoinLabNetwork(context) && (await readSandboxInitPid(hosts.host('local'), sandbox));
+  // On Debian, a regular user's PATH omits the directories that contain tools such as ip(8).
+  const path = `${baseEnv.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
+  // Inside the sandbox network, ssh can reach the guests directly.
+  const ssh = ['-F', config, ...(leader ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
+  const directory = join(dirname(config), 'test');
+  await mkdir(directory, { recursive: true });
+  const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
+  for (const [name, argv] of Object.entries(programs)) {
+    await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, program: quoteArgv(argv) }));
+    await writeFile(join(directory, name), logCallScript, { mode: 0o755 });
+  }
+  const hostsPath = join(directory, 'hosts');
+  await writeFile(
+    hostsPath,
+    renderTestHostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''),
+  );
+  const env = {
+    ...omitProxyVariables(baseEnv),
+    ...getLabVariables(session),
+    PATH: `${directory}:${path}`,
+    // Progress lines in a test's output would look like the reason for a later failure.
+    LAB_NO_PROGRESS: '1',
+    LAB_USER: getUsername(),
+    LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
+    LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
+  };
+  const calls = join(directory, 'calls');
+  if (!leader) return { env, calls, wrap: (argv) => argv };
+  const { machine } = sandbox;
+  // Only root can enter the network namespace directly. Other users must also enter the sandbox's user namespace.
+  const target = machine.isRoot ? ['--target', String(leader)] : getSandboxNsenterArgs(machine, leader);
+  const withHosts = ['unshare', '--mount', 'sh', '-c', bindHostsScript, hostsPath];
+  return { env, calls, wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
+}
+
+/** Removes the proxy variables: a proxy cannot reach the guests, and the sandbox network cannot reach a proxy. */
+export const omitProxyVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => !/^(https?|ftp|all|grpc)_proxy$/i.test(name)));
+
+/** Returns the variables that point a test's `lab` commands at the same lab from any directory. */
+function getLabVariables(session: ResolvedSession) {
+  const { file, name, host, isCopy } = session.chosen;
+  const lab = isCopy ? { LAB_NAME: session.name } : { LAB_FILE: file && resolve(file), LAB_NAME: name };
+  const variables = { ...lab, LAB_HOST: host, LAB_HYPERVISOR: session.hypervisor };
+  return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));
+}

@@ -1,0 +1,73 @@
+import { pluralize, formatElapsed } from '../../util/text.ts';
+import { shiftSpans } from '../../util/time-span.ts';
+import type { ClientActivity, ClientIncident } from './data.ts';
+import type { RunningClients } from '../clients/start-clients.ts';
+import { findDuplicateValues } from '../verdict/checkers/duplicate-writes.ts';
+import { type LostWrite, findLostWrites } from '../verdict/checkers/lost-writes.ts';
+import { findActiveInstanceOverlaps } from '../verdict/checkers/single-active.ts';
+import { listOutages } from '../verdict/outages.ts';
+import type { ClientOperation } from '../history/requests.ts';
+
+/** The report only highlights response gaps longer than this. */
+const outageThresholdMs = 2000;
+
+/** Merges all client runs, with times in milliseconds since `began`. Returns undefined if there are no runs. */
+export function mergeClientActivity(runs: readonly RunningClients[], began: number): ClientActivity | undefined {
+  if (runs.length === 0) return undefined;
+  const activities = runs.map((run) => ({ ...buildClientActivity(run.operations), offsetMs: run.began - began }));
+  return {
+    requests: activities.flatMap(({ requests, offsetMs }) => shiftSpans(requests, offsetMs)),
+    troubles: activities.flatMap(({ troubles, offsetMs }) => shiftSpans(troubles, offsetMs)),
+  };
+}
+
+/** Converts client operations to the requests and incidents shown in the report. */
+export function buildClientActivity(operations: readonly ClientOperation[]): ClientActivity {
+  const lost = findLostWrites(operations);
+  const badWrites = new Map<number | undefined, 'lost' | 'twice'>([
+    ...findDuplicateValues(operations).map((number) => [number, 'twice'] as const),
+    ...lost.map(({ number }) => [number, 'lost'] as const),
+  ]);
+  const requests = operations.map(({ f, numbers, from, to, answered, instance, error }) => ({
+    is: f === 'add' ? ('write' as const) : f,
+    from: Math.round(from),
+    to: Math.round(to),
+    answered,
+    by: instance,
+    error,
+    wrong: f === 'add' ? badWrites.get(numbers[0]) : undefined,
+  }));
+  return {
+    requests,
+    troubles: [
+      ...listOutages(operations)
+        .filter(({ from, to }) => to - from > outageThresholdMs)
+        .map((span) => ({ ...span, message: `no answer for ${formatElapsed(span.to - span.from)}` })),
+      ...findActiveInstanceOverlaps(operations).map(({ from, to, names }) => ({
+        from,
+        to,
+        message: `${names.join(' and ')} were active at the same time`,
+      })),
+      ...groupLostWrites(lost),
+    ],
+  };
+}
+
+/** Groups lost writes that are at most 2 s apart into a single incident. */
+function groupLostWrites(lost: readonly LostWrite[]): readonly ClientIncident[] {
+  const groups: { from: number; to: number; count: number; instances: Set<string> }[] = [];
+  for (const { to, instance } of lost.toSorted((a, b) => a.to - b.to)) {
+    let group = groups.at(-1);
+    if (!group || to - group.to > 2000) {
+      group = { from: to, to, count: 0, instances: new Set() };
+      groups.push(group);
+    }
+    group.to = to;
+    group.count++;
+    if (instance !== '') group.instances.add(instance);
+  }
+  return groups.map(({ from, to, count, instances }) => {
+    const by = instances.size > 0 ? `, acknowledged by ${[...instances].join(' and ')}` : '';
+    return { from, to, message: `${pluralize(count, 'write')} lost${by}` };
+  });
+}

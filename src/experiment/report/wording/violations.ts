@@ -1,0 +1,102 @@
+import { formatElapsed, joinWithAnd, pluralize } from '../../../util/text.ts';
+import type { Violation } from '../../history/violation.ts';
+import type { ActiveState } from '../../history/cluster-state.ts';
+
+const stateAdjectives: Readonly<Record<ActiveState, string>> = {
+  runs: 'running',
+  'is promoted': 'promoted',
+  'has a leader': 'the leader',
+};
+
+type Placement = Pick<Violation<'not-moved'>, 'resource' | 'state' | 'nodes'>;
+
+const describePlacement = ({ resource, state, nodes }: Placement, verb = 'is') =>
+  `${resource} ${verb} ${stateAdjectives[state]} on ${joinWithAnd(nodes)}`;
+
+function describeLostWrites({ count, staleCount, acknowledged }: Violation<'lost-writes'>): string {
+  const total = `(${acknowledged} acknowledged in total)`;
+  if (count > 0) return `${pluralize(count, 'acknowledged write')} lost ${total}`;
+  return `${pluralize(staleCount, 'acknowledged write')} temporarily missing from reads ${total}`;
+}
+
+function describeUnexpectedFencing({ node, expected }: Violation<'unexpected-fencing'>): string {
+  if (expected.length === 0) return `${node} was fenced unnecessarily`;
+  if (expected.includes(node)) return `${node} was also fenced, but only one node should have been`;
+  return `${node} was fenced, but only ${expected.join(' or ')} should have been`;
+}
+
+function describeMismatch(violation: Violation<'state-mismatch'>): string {
+  const { reportedNodes } = violation;
+  if (reportedNodes.length === 0) return `${describePlacement(violation)} outside cluster control`;
+  return `the cluster reports that ${describePlacement({ ...violation, nodes: reportedNodes })}, but it is not`;
+}
+
+function describeErrorRate({ failed, requests, ms }: Violation<'failing-requests' | 'faulty-node-errors'>): string {
+  return `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %) over ${formatElapsed(ms)}`;
+}
+
+function describeStaleLeader({ resource, node, ms, writes }: Violation<'stale-leader'>): string {
+  const outcome =
+    writes === undefined
+      ? 'only a write client could show whether that does harm'
+      : `none of ${pluralize(writes, 'acknowledged write')} was lost`;
+  return `${node} claimed to lead ${resource} for ${formatElapsed(ms)} after it had been replaced; ${outcome}`;
+}
+
+/** Describes a violation in one sentence. */
+export function describeViolation(violation: Violation): string {
+  switch (violation.type) {
+    case 'split-brain':
+      return `split-brain: ${describePlacement(violation)} at the same time`;
+    case 'not-running':
+      if (violation.state === 'has a leader') return `${violation.resource} has no leader`;
+      return `${violation.resource} is not ${stateAdjectives[violation.state]} on any node`;
+    case 'not-moved':
+      return describePlacement(violation, 'is still');
+    case 'not-colocated':
+      return `${describePlacement(violation)}, but ${describePlacement(violation.server)}`;
+    case 'missing-instances':
+      return describePlacement(violation, 'is only');
+    case 'state-mismatch':
+      return describeMismatch(violation);
+    case 'unreachable': {
+      const { server, endpoint, hasMoved, node } = violation;
+      return `${server} is unreachable at ${endpoint} ${hasMoved ? 'after failover to' : 'on'} ${node}`;
+    }
+    case 'replica-disconnected':
+      return `the ${violation.resource} replica on ${violation.node} is not connected to primary ${violation.primary}`;
+    case 'no-promotable-replica':
+      return `no ${violation.resource} replica has a promotion score`;
+    case 'undetected':
+      return `the cluster did not detect the fault within ${formatElapsed(violation.ms)}`;
+    case 'unexpected-fencing':
+      return describeUnexpectedFencing(violation);
+    case 'unstable':
+      return 'the cluster did not reach a stable state';
+    case 'lost-writes':
+      return describeLostWrites(violation);
+    case 'duplicate-writes':
+      return `${pluralize(violation.count, 'write')} stored more than once`;
+    case 'read-failed':
+      return `the read client keeps failing${violation.movedTo ? ` after failover to ${violation.movedTo}` : ''}`;
+    case 'downtime': {
+      const ofClients = violation.isReadOnly ? 'clients could not write' : 'clients got no response';
+      const problem = violation.endpoints ? `${joinWithAnd(violation.endpoints)} accepted no connection` : ofClients;
+      return `${problem} for ${formatElapsed(violation.ms)} (limit: ${formatElapsed(violation.limitMs)})`;
+    }
+    case 'failing-requests':
+      return `requests kept failing after the failover: ${describeErrorRate(violation)}`;
+    case 'faulty-node-errors':
+      return `requests kept failing while clients could choose the faulty node: ${describeErrorRate(violation)}`;
+    case 'stale-leader':
+      return describeStaleLeader(violation);
+    case 'concurrent-writers':
+      return `${joinWithAnd(violation.instances)} acknowledged writes at the same time`;
+    case 'former-primary':
+      return `the crashed ${violation.resource} primary on ${violation.node} did not rejoin as a replica`;
+    case 'failback':
+      return `failback from ${violation.successor} to the rebooted ${violation.node} caused a second outage`;
+    default:
+      return violation.detail;
+  }
+}

@@ -1,0 +1,186 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { filterLabToNodes } from '../../config/nodes.ts';
+import type { LabContext } from '../../context/context.ts';
+import { emitNotice } from '../../context/session.ts';
+import { getDrivers } from '../../drivers/index.ts';
+import type { HostName } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
+import { getClusterTestAdapter } from '../clusters/index.ts';
+import { buildReportData, type ExperimentReportInput, type ReportData, renderTimelineLog } from '../report/data.ts';
+import type { ReportLogEntry } from '../history/log-entry.ts';
+import {
+  buildInitialEvents,
+  parseClusterEvents,
+  createEventLineFilter,
+  listLoggedEvents,
+  type LoggedClusterEvent,
+  type TimedClusterEvent,
+} from '../history/events.ts';
+import { appendWorkerTimelines } from '../report/worker-timelines.ts';
+import { renderReportPage } from '../report/page.ts';
+import { writeTrackedFile } from '../report/manifest.ts';
+import { createReportDirectory, writeReportIndex } from '../report/reports.ts';
+import { version } from '../../util/version.ts';
+import { redactSecrets } from '../../util/redact-secrets.ts';
+import { HealthFollower } from '../observer/logs/health-follower.ts';
+import { LogFollower } from '../observer/logs/log-follower.ts';
+import { buildJournalArgv } from '../observer/logs/journal-command.ts';
+import versionsScript from './versions.sh';
+import { savedCibArgv, collectDiagnosticFiles } from '../observer/logs/logs.ts';
+import { registerCibSecrets } from '../../formats/xml.ts';
+
+/** An active recording, which follows a lab's logs and writes them to a report. */
+export interface Recording {
+  /** The report directory. */
+  readonly directory: string;
+  /** The start time, in epoch milliseconds. */
+  readonly began: number;
+  /** Returns the guest and resource state changes so far, with times in epoch milliseconds. */
+  readonly events: () => readonly TimedClusterEvent[];
+  /** See `ExperimentRunner.loggedEvents`. */
+  readonly loggedEvents: () => readonly LoggedClusterEvent[];
+  /** Writes an interim report. */
+  readonly draw: (outcome: ExperimentReportInput) => void;
+  /**
+   * Stops recording and writes the final report. Diagnostic files are collected unless the run is known to have
+   * passed.
+   * @param onData - if set, receives the report's data, and no page is written
+   */
+  readonly end: (outcome: ExperimentReportInput, onData?: (data: ReportData) => void) => Promise<void>;
+}
+
+/**
+ * The output of `versionsScript` for each cluster. Every test on a cluster starts with the same software, so one
+ * login is enough.
+ */
+const versionsCache = new WeakMap<LabContext['hosts'], string | undefined>();
+
+/** How long to wait for a guest, which an experiment may have left powered off. */
+const timeoutMs = 5000;
+
+/**
+ * Starts following a lab's logs. Call this before the experiment starts.
+ * @param name - the report name
+ * @param callLogPath - the file that the test's commands are logged to (test-environment.ts)
+ * @throws InvalidInputError if the report cannot be written
+ */
+export async function startRecording(context: LabContext, name: string, callLogPath?: string): Promise<Recording> {
+  const { session, lab, hosts } = context;
+  const directory = createReportDirectory(name);
+  const { cluster } = getDrivers(lab);
+  const adapter = getClusterTestAdapter(lab);
+  const guests = lab.guests.map((guest) => guest.name);
+  const logFollowers = followLogs(context);
+  const [initialView, versions] = await Promise.all([
+    cluster.service?.view((node) => hosts.host(node)) ??
+      queryAnyNode(context, (node) => cluster.view(hosts.host(node))),
+    readVersions(context),
+    registerClusterSecrets(context),
+    callLogPath !== undefined && rm(callLogPath, { force: true }),
+  ]);
+  const began = Date.now();
+  const healthFollowers = followHealth(context);
+  const journals = () =>
+    [...logFollowers, ...healthFollowers].flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
+  const hasLabFile = session.chosen.file !== undefined;
+  const fixed = { name, guests, versions, initialView, began, labFile: hasLabFile ? redactSecrets(lab.source) : '' };
+
+  function draw(outcome: ExperimentReportInput, ms = Date.now() - began, onData?: (data: ReportData) => void): void {
+    const recorded = { ...fixed, ms, calls: readCallLog(callLogPath), journals: journals() };
+    const { workers = [], ...own } = outcome;
+    const data = buildReportData(own, recorded, adapter);
+    writeTrackedFile(join(directory, 'timeline.log'), renderTimelineLog(data));
+    if (onData) {
+      onData(data);
+      return;
+    }
+    writeReportPage(directory, appendWorkerTimelines(data, workers));
+    for (const warning of writeReportIndex()) emitNotice(session, warning);
+  }
+
+  async function end(outcome: ExperimentReportInput, onData?: (data: ReportData) => void): Promise<void> {
+    // Exclude the time spent writing the report.
+    const ms = Date.now() - began;
+    for (const follower of healthFollowers) follower.stop();
+    // After Ctrl-C, do not make the user wait for an unresponsive guest.
+    const needsDiagnostics = outcome.passed !== true && !session.signal?.aborted && !context.isSimulated;
+    const reading = needsDiagnostics ? collectDiagnosticFiles(context) : new Map<string, string>();
+    const [files] = await Promise.all([reading, ...logFollowers.map((logs) => logs.stop())]);
+    for (const { host, clusterLog } of logFollowers)
+      files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
+    for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), redactSecrets(text));
+    draw(outcome, ms, onData);
+  }
+
+  const isRelevant = createEventLineFilter(adapter);
+  const events = () =>
+    parseClusterEvents(journals().filter(isRelevant), buildInitialEvents(guests, initialView), adapter);
+  const loggedEvents = () => listLoggedEvents(journals().filter(isRelevant), adapter);
+  return { directory, began, draw, end, events, loggedEvents };
+}
+
+/** Follows each guest's journal and each host's fencing and fault units. Simulated hosts have no journal. */
+function followLogs({ lab, hosts, isSimulated }: LabContext): readonly LogFollower[] {
+  if (isSimulated) return [];
+  const now = Date.now();
+  const follow = (name: HostName, units?: readonly string[]) =>
+    new LogFollower(hosts, name, now, buildJournalArgv(lab, name, units));
+  return [
+    ...lab.hosts.map(({ name }) => follow(name, ['fence_*', 'lab-fault-*'])),
+    ...lab.guests.map(({ name }) => follow(name)),
+  ];
+}
+
+/** Follows each node's health if lab.yaml defines a non-Pacemaker service. */
+function followHealth({ lab, hosts }: LabContext): readonly HealthFollower[] {
+  const { service } = getDrivers(lab).cluster;
+  if (!service) return [];
+  const on = (name: HostName) => hosts.host(name);
+  const { guests } = filterLabToNodes(lab);
+  return guests.map((guest) => new HealthFollower(guest.name, () => service.health(on, guest)));
+}
+
+/**
+ * Queries all nodes and returns the first response, since some may be powered off. If none responds, returns
+ * undefined and the report omits the information.
+ */
+function queryAnyNode<T>(
+  { lab }: LabContext,
+  query: (node: HostName) => Promise<T | undefined>,
+): Promise<T | undefined> {
+  const responses = filterLabToNodes(lab).guests.map(
+    async ({ name }) => (await query(name)) ?? Promise.reject(new Error('no answer')),
+  );
+  return Promise.any(responses).catch(() => undefined);
+}
+
+async function registerClusterSecrets(context: LabContext): Promise<void> {
+  if (context.isSimulated) return;
+  const result = await queryAnyNode(context, (node) => context.hosts.host(node).run(savedCibArgv, { timeoutMs }));
+  registerCibSecrets(result?.stdout ?? '');
+}
+
+/** Reads the versions of lab and the guest software, one per line. */
+async function readVersions(context: LabContext): Promise<readonly string[]> {
+  const { hosts, isSimulated } = context;
+  const query = async (node: HostName) =>
+    (await hosts.host(node).run(sh(versionsScript), { timeoutMs })).stdout || undefined;
+  const text = isSimulated ? undefined : (versionsCache.get(hosts) ?? (await queryAnyNode(context, query)));
+  versionsCache.set(hosts, text);
+  return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
+}
+
+function writeReportPage(directory: string, data: ReportData): void {
+  writeTrackedFile(join(directory, 'report.html'), renderReportPage(data));
+  writeTrackedFile(join(directory, 'data.json'), JSON.stringify(data));
+}
+
+/** Reads the command log written by the wrapper scripts on a test's PATH. */
+function readCallLog(path: string | undefined): readonly ReportLogEntry[] {
+  const text = path !== undefined && existsSync(path) ? readFileSync(path, 'utf8') : '';
+  return [...text.matchAll(/^(\d+\.\d+) (.*)$/gm)].map(([, seconds, command = '']) => {
+    return { at: 1000 * Number(seconds), from: 'lab', text: command };
+  });
+}
