@@ -29,6 +29,23 @@ for (const layer of ['src/context', 'src/api', 'src/experiment']) layers[layer] 
 // The simulator is loaded on demand, through `#simulator`. It must not share logic with the drivers that it tests.
 layers['src/simulator'] = [...foundation, 'src/formats', 'src/config', 'src/hosts', 'src/context/places'];
 
+/** The folders of src/experiment that each of its folders may import. See docs/architecture.md. */
+const actorBase = ['history', 'programs', 'clusters'];
+const belowRun = [...actorBase, 'faults', 'clients', 'observer', 'verdict', 'report'];
+const commandFolders = ['check', 'test-runner', 'fence-tests', 'random-faults', 'watch'];
+const experimentFolders = {
+  history: [],
+  verdict: ['history'],
+  report: ['history', 'verdict'],
+  programs: [],
+  clusters: ['history'],
+  faults: actorBase,
+  clients: actorBase,
+  observer: actorBase,
+  run: belowRun,
+  ...Object.fromEntries(commandFolders.map((folder) => [folder, [...belowRun, 'run']])),
+};
+
 const inside = (layer) => `^${layer}/`;
 
 /** Patterns for the subfolders that are layers in their own right, such as recipes/runs. */
@@ -48,6 +65,18 @@ module.exports = {
       from: { path: inside(layer), pathNot: nestedLayers(layer) },
       to: { path: '^(src|recipes)/', pathNot: [alwaysAllowed, ...[layer, ...allowed].map(inside)] },
     })),
+    ...Object.entries(experimentFolders).map(([folder, allowed]) => ({
+      name: `experiment/${folder} imports only lower folders`,
+      severity: 'error',
+      from: { path: inside(`src/experiment/${folder}`) },
+      to: { path: inside('src/experiment'), pathNot: inside(`src/experiment/(${[folder, ...allowed].join('|')})`) },
+    })),
+    {
+      name: 'every file in experiment is in one of its listed folders',
+      severity: 'error',
+      from: {},
+      to: { path: inside('src/experiment'), pathNot: `^src/experiment/(${Object.keys(experimentFolders).join('|')})/` },
+    },
     {
       name: 'shipped code does not import tests or tools',
       severity: 'error',
@@ -105,11 +134,11 @@ module.exports = {
     {
       name: 'verdicts are pure: they import no code that touches a cluster',
       severity: 'error',
-      from: { path: inside('src/experiment/verdict') },
+      from: { path: inside('src/experiment/(history|verdict|report/wording)') },
       to: {
         pathNot: [
-          '^src/(util/text|drivers/clusters/view)',
-          '^src/experiment/(verdict/|checkers/|failover/samples|clusters/(expectation|resource-actions))',
+          '^src/(util/(text|time-span|redact-secrets)|drivers/clusters/view)',
+          inside('src/experiment/(history|verdict|report/wording)'),
         ],
         dependencyTypesNot: ['type-only'],
       },

@@ -7,6 +7,10 @@ import {
   getRandomFaultAvailability,
   type RandomFaultTargets,
 } from '../src/experiment/faults/random.ts';
+import { clusterScenarios } from '../src/experiment/check/scenarios/cluster.ts';
+import { serviceScenarios } from '../src/experiment/check/scenarios/service.ts';
+import type { ClusterService } from '../src/experiment/clusters/services.ts';
+import { getScenarioName } from '../src/experiment/random-faults/fault-sequence.ts';
 
 const nodes = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 const web = { id: 'web', primitives: [{ id: 'address' }, { id: 'nginx' }] };
@@ -82,3 +86,16 @@ test('a shrunk sequence that fails early is truncated there', async () => {
 
   expect(await shrinkFailingSequence(['a', 'b', 'c', 'd'], failsAfter)).toEqual(['b']);
 });
+
+test.for([
+  { fences: true, scenarios: clusterScenarios },
+  { fences: false, scenarios: serviceScenarios },
+])(
+  'each random fault gets the accepted risks of the scenario that injects it, with fencing: $fences',
+  ({ fences, scenarios }) => {
+    const getFault = (name: string) => scenarios[name]?.fault('a', { id: 'web' } as ClusterService, '')[0];
+    const faults = Object.keys(scenarios).flatMap((name) => getFault(name) ?? []);
+
+    expect(faults.map((fault) => getFault(getScenarioName(fault, fences)))).toEqual(faults);
+  },
+);

@@ -49,3 +49,9 @@ export const redactFileContent = (text: string): string =>
 
 /** Makes guest output safe for a report or terminal by masking secrets and escaping control characters. */
 export const sanitizeForDisplay = (text: string): string => redactSecrets(escapeControlCharacters(text));
+
+/** Copies JSON data, applying `redactSecrets` to every string value. */
+export const redactSecretsInData = <T extends object>(data: T): T =>
+  JSON.parse(
+    JSON.stringify(data, (_, value: unknown) => (typeof value === 'string' ? redactSecrets(value) : value)),
+  ) as T;

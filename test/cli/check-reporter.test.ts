@@ -1,13 +1,19 @@
+import { join } from 'node:path';
+import { createTempDirectory } from './process.ts';
 import { expect, test, vi } from 'vitest';
 import { createTextCheckView } from '../../src/cli/reporters/check.ts';
-import type { CoverageGap, ResourceCheckStartEvent } from '../../src/experiment/check/check-run.ts';
+import {
+  type CoverageGap,
+  type ResourceCheckStartEvent,
+  SharedCheckState,
+} from '../../src/experiment/check/check-run.ts';
 import { renderCheckJunit } from '../../src/experiment/check/check-junit.ts';
 import { ResultCollector } from '../../src/experiment/check/result-collector.ts';
 import type { ExperimentRunner } from '../../src/experiment/run/experiment.ts';
 import type { CheckRecording, ScenarioRecord } from '../../src/experiment/history/record.ts';
 import { findElement, getChildElements, parseXml } from '../../src/formats/xml.ts';
 import { simulateFault } from '../experiment/verdict/scripted-history.ts';
-import { buildMeasuredRecord } from '../experiment/verdict/measured-record.ts';
+import { buildMeasuredRecord, buildAttempts, buildPowerLoss, faultAt } from '../experiment/verdict/measured-record.ts';
 import { buildRecord, buildViolation, judgeRecords } from '../experiment/verdict/records.ts';
 
 interface ReportOptions extends Pick<ResourceCheckStartEvent, 'measuredBy'> {
@@ -20,12 +26,16 @@ function report(
   { gaps = [], measuredBy, ...recording }: Partial<CheckRecording> & ReportOptions = {},
 ) {
   const html: string[] = [];
-  const runner = { recordVerdict: ({ message }) => void html.push(message), addNote: (_) => {} } as ExperimentRunner;
+  const runner = {
+    recordVerdict: ({ message }) => void html.push(message),
+    addNote(_) {},
+    addFailure(_) {},
+  } as ExperimentRunner;
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   vi.stubEnv('FORCE_COLOR', undefined);
   try {
     const view = createTextCheckView();
-    const collector = new ResultCollector(view, { exemptions: [], packagedAgentIds: [] });
+    const collector = new ResultCollector(view, new SharedCheckState());
     const listener = collector.createListener(runner);
     for (const [n, record] of records.entries()) {
       const { resource } = record;
@@ -34,13 +44,12 @@ function report(
       listener.onRecord({ record });
     }
     gaps.forEach(listener.onGap);
-    const { results } = collector;
+    const summary = collector.finish({ isAborted: true, report: join(createTempDirectory(), 'report.html') });
+    const { results } = summary;
     view.onEnd({
-      results,
-      gaps: collector.gaps,
+      ...summary,
       exitCode: judgeRecords(records, recording).exitCode,
       error: recording.error,
-      isAborted: true,
       report: 'report.html',
     });
     return {
@@ -140,9 +149,9 @@ test('a measured failover has labelled figures, and the longest outage is broken
   expect(terminal.slice(0, -1)).toEqual([
     `${'web'.padEnd(72)}downtime  lost writes`,
     `${'  passed   survives power'.padEnd(74)}11.8 s      0 of 30`,
-    '  longest outage: 11.8 s, in scenario "power"',
+    '  longest outage: 11.8 s (writes), in scenario "power"',
     '           detection 7.3 s (token 3.2 s, consensus 3.8 s), fencing 2.4 s, start 2.1 s',
-    '           lab chose cluster.token and the fence device, so production would differ',
+    '           lab chose cluster.token and the fence device, so detection and fencing would differ in production',
     'Clients: 118 of 149 requests failed; 0 of 30 acknowledged writes lost',
     '1 passed',
   ]);
@@ -154,11 +163,23 @@ test('JUnit has the same figures as the JSON events', () => {
   const testCase = findElement(parseXml(renderCheckJunit(results, []), 'testsuite', 'junit.xml'), 'testcase');
 
   const properties = getChildElements(findElement(testCase, 'properties'), 'property');
-  expect(Object.fromEntries(properties.map(({ attributes }) => [attributes.name, Number(attributes.value)]))).toEqual({
-    downtimeMs: 11_800,
-    ...{ detectMs: 7300, fenceMs: 2400, startMs: 2100 },
-    ...{ requests: 149, failedRequests: 118, acknowledgedWrites: 30, lostWrites: 0 },
+  expect(Object.fromEntries(properties.map(({ attributes }) => [attributes.name, attributes.value]))).toEqual({
+    ...{ downtimeMs: '11800', stream: 'writes', totalDowntimeMs: '11800' },
+    ...{ detectMs: '7300', fenceMs: '2400', startMs: '2100' },
+    ...{ requests: '149', failedRequests: '118', acknowledgedWrites: '30', lostWrites: '0' },
   });
+});
+
+test.for([
+  { failback: 9, lines: [] },
+  { failback: 10, lines: ['           6.0 s of downtime in total'] },
+])('after an outage of 5 s and another of $failback requests, the total is shown as $lines', ({ failback, lines }) => {
+  const attempts = buildAttempts(`.${'X'.repeat(50)}${'.'.repeat(30)}${'X'.repeat(failback)}.`);
+  const history = buildPowerLoss({ probe: { attempts, began: faultAt, maxDowntimeMs: 60_000 } });
+
+  const { terminal } = report([buildRecord('power', [], { histories: [history] })], { measuredBy: 'probe' });
+
+  expect(terminal.filter((line) => line.includes('total'))).toEqual(lines);
 });
 
 test('guest output cannot control the terminal', () => {

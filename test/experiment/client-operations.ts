@@ -1,5 +1,7 @@
-import { listClientCheckers } from '../../src/experiment/verdict/checkers/client-checkers.ts';
-import type { ClientOperation } from '../../src/experiment/history/requests.ts';
+import type { ClientOperation, ClientHistory } from '../../src/experiment/history/requests.ts';
+import type { FaultHistory } from '../../src/experiment/history/fault-history.ts';
+import { checkHistory } from '../../src/experiment/verdict/checkers/all.ts';
+import { describeViolation } from '../../src/experiment/report/wording/violations.ts';
 
 /** An acknowledged write. Times are in milliseconds. */
 export const writeOperation = (number: number, from: number, to: number, instance = ''): ClientOperation => ({
@@ -23,6 +25,17 @@ export const readOperation = (from: number, ...numbers: readonly number[]): Clie
 
 export const markUnanswered = (operation: ClientOperation): ClientOperation => ({ ...operation, answered: false });
 
-/** Runs all client checkers, allowing one minute of downtime. */
+/** Builds a history as `lab test` records it, allowing one minute of downtime. */
+export const buildTestHistory = (
+  operations: readonly ClientOperation[],
+  overrides: Partial<ClientHistory> = {},
+): FaultHistory => ({
+  fences: true,
+  expectations: [],
+  periods: [],
+  clients: { operations, began: 0, maxDowntimeMs: 60_000, ...overrides },
+});
+
+/** Describes the violations in the clients' requests. */
 export const runClientCheckers = (operations: readonly ClientOperation[]) =>
-  listClientCheckers({ maxDowntime: 60_000 }).flatMap((checker) => checker(operations));
+  checkHistory(buildTestHistory(operations)).map(describeViolation);

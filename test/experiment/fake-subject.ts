@@ -27,7 +27,7 @@ export function createFakeSubject(
         began: Date.now(),
         events: () => events,
         loggedEvents: () => [],
-        draw() {},
+        writeReport() {},
         end,
       });
     },

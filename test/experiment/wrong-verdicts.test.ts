@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
-import { parseAcceptedRisks } from '../../src/experiment/check/exemptions.ts';
 import { deriveServiceEndpoints } from '../../src/experiment/observer/endpoints.ts';
 import { parseServiceLab } from '../drivers/clusters/service-fixture.ts';
 import { markUnanswered, readOperation, writeOperation } from './client-operations.ts';
@@ -14,6 +13,7 @@ import {
   webClone,
 } from './verdict/scripted-history.ts';
 import { buildRecord, buildViolation, exempt, judgeHistory, judgeRecord, listResults } from './verdict/records.ts';
+import { parseAcceptedRisks } from '../../src/experiment/run/policy-settings.ts';
 
 /* Verdicts that depend on the checkers, the exemptions and the policy working together. */
 
@@ -28,7 +28,7 @@ describe('false passes', () => {
       markUnanswered(writeOperation(n + 2, 1000 * n + 2, 1000 * n + 3)),
       readOperation(1000 * n + 4, 1),
     ]);
-    const clients = { operations: [writeOperation(1, 0, 1), ...readOnly.flat()], maxDowntimeMs: 60_000 };
+    const clients = { operations: [writeOperation(1, 0, 1), ...readOnly.flat()], began: 0, maxDowntimeMs: 60_000 };
 
     const { history } = simulateFault({ story: { 0: 'OA' } }, { clients }, { after: 'end', story: { 0: 'rA' } });
 
@@ -97,7 +97,9 @@ describe('false alarms', () => {
   test('without Pacemaker, cluster.accept.killed exempts split-brain', () => {
     const lab = parseServiceLab('stack: none, health: health.sh, units: [ucarp], accept: { killed: by design }');
 
-    expect(parseAcceptedRisks(lab)).toMatchObject([{ type: 'split-brain', scenario: 'killed' }]);
+    expect(parseAcceptedRisks(lab)).toContainEqual(
+      expect.objectContaining({ type: 'split-brain', scenario: 'killed' }),
+    );
   });
 
   test('cluster.accept.agents covers the agent scenarios', () => {
@@ -141,7 +143,7 @@ describe('misleading reports', () => {
   });
 
   test('a split-brain within the grace period explains lost writes', () => {
-    const clients = { operations: [writeOperation(1, 0, 1), readOperation(5)], maxDowntimeMs: 60_000 };
+    const clients = { operations: [writeOperation(1, 0, 1), readOperation(5)], began: 0, maxDowntimeMs: 60_000 };
     const stepDown = { after: 'end', story: { 0: 'AA', 5: '-A' }, limits: { stepDownMs: 10_000 } } as const;
     const { history } = simulateFault({ story: { 0: '-A' } }, { fences: false, clients }, stepDown);
 

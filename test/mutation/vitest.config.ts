@@ -12,7 +12,6 @@ export default defineConfig({
     include: [
       'test/engine/*.test.ts',
       'test/drivers/clusters/quorum.test.ts',
-      'test/experiment/checkers.test.ts',
       'test/experiment/fence-tests/shared-disk.test.ts',
       'test/experiment/report/wording.test.ts',
       'test/experiment/verdict/*.test.ts',

@@ -48,6 +48,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
     'experiment/observer/list-listeners.sh',
     'experiment/observer/list-processes.sh',
     'experiment/observer/watch-changes.sh',
+    'experiment/run/is-packaged.sh',
     'util/run-isolated.sh',
   ],
   'needs systemd or unshare(1) on the host': [

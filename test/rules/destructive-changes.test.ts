@@ -2,7 +2,6 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { buildCliProgram } from '../../src/cli/main.ts';
-import { prepareJunitFile } from '../../src/experiment/report/junit-file.ts';
 import { createTrackedDirectory, writeTrackedFile } from '../../src/experiment/report/manifest.ts';
 import { createReportDirectory, writeReportIndex } from '../../src/experiment/report/reports.ts';
 import { getSandboxPaths } from '../../src/sandbox/host/paths.ts';
@@ -11,6 +10,7 @@ import { runLab } from '../cli/in-process.ts';
 import { createTestEnvironment, createTempDirectory, snapshotTree } from '../cli/process.ts';
 import { findMatchingSources } from './sources.ts';
 import { approvalRefusal } from './approval-refusal.ts';
+import { createJunitWriter } from '../../src/experiment/report/junit-file.ts';
 
 /*
  * lab removes, moves or overwrites only what it created, and never through a symlink. Any other destructive change
@@ -31,8 +31,8 @@ test("only the listed source files modify the user's machine directly", () => {
         'cli/commands/init',
         'cli/install-prompt',
       ],
-      ...['experiment/test-runner/run-tests', 'experiment/check/run-check', 'experiment/random-faults/random-faults'],
-      'experiment/clients/user-clients',
+      'experiment/random-faults/random-faults',
+      'experiment/run/run-experiment',
       // These write only to lab's state directory.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
       ...['experiment/run/recording', 'experiment/programs/test-environment', 'cli/compile-cache'],
@@ -104,7 +104,7 @@ describe.for(Object.entries(userFileFactories))('%s owned by the user', ([, crea
     const [cwd, outside] = [createTempDirectory(), createTempDirectory()];
     const file = createUserFile(join(cwd, 'lab.yaml'), outside);
 
-    expect(() => prepareJunitFile(join(cwd, 'lab.yaml'))).toThrow('--junit: cannot write to');
+    expect(() => createJunitWriter(join(cwd, 'lab.yaml'), () => '')).toThrow('--junit: cannot write to');
     expect((await runLab(['init', '--yes'], { cwd })).code).toBe(2);
 
     expect(fs.readFileSync(file, 'utf8')).toBe(userContent);

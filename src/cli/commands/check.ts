@@ -1,6 +1,6 @@
 import { appendLabSelectionFlags } from '../../context/session.ts';
 import { runLabCheck } from '../../experiment/check/run-check.ts';
-import { agentScenarioGroupName, agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
+import { agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
@@ -17,6 +17,7 @@ import { wrapToTerminal } from '../layout.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { clusterScenarios } from '../../experiment/check/scenarios/cluster.ts';
 import { serviceScenarios } from '../../experiment/check/scenarios/service.ts';
+import { agentScenarioGroupName } from '../../experiment/history/scenario-names.ts';
 
 interface Options extends CommonCliOptions, ClientOptions {
   readonly only?: readonly string[];

@@ -1,7 +1,6 @@
 import { appendLabSelectionFlags } from '../../context/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { FaultCommandArgs } from '../../experiment/run/run-fault-test.ts';
-import type { FaultSequenceResult } from '../../experiment/random-faults/random-faults.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
@@ -18,6 +17,8 @@ import { formatSkipped } from '../reporters/format.ts';
 import { createTerminalSession } from '../session.ts';
 import { wrapToTerminal } from '../layout.ts';
 import { findTestDirectory } from '../test-directory.ts';
+import type { FaultSequenceResult } from '../../experiment/random-faults/fault-sequence.ts';
+import { summarizeFigures } from '../../experiment/report/wording/figures.ts';
 
 interface Options extends CommonCliOptions, ClientOptions {
   readonly seed: number;
@@ -88,18 +89,20 @@ function onLine(text: string, ms: number): void {
 const print = (word: string, text: string) => void process.stdout.write(`${wrapToTerminal(word.padEnd(8), text)}\n`);
 const formatSequence = (series: readonly FaultCommandArgs[]) => series.map((words) => words.join(' ')).join(', ');
 
-function printVerdict({ violations, injected, skipped, clientSummary, report }: FaultSequenceResult): void {
-  for (const text of violations) print('FAILED', text);
-  if (violations.length === 0) {
+function printVerdict({ failures, warnings, injected, skipped, figures, report }: FaultSequenceResult): void {
+  for (const text of warnings) print('warning', text);
+  for (const text of failures) print('FAILED', text);
+  if (failures.length === 0) {
     print(
       'passed',
       `${pluralize(injected.length, 'fault')}: ${[...new Set(injected.map(([name]) => name))].join(', ')}`,
     );
     if (skipped.size > 0) print('', formatSkipped([...skipped].map(([what, why]) => ({ what, why }))));
   }
-  if (clientSummary) print('', clientSummary);
+  const summary = summarizeFigures(figures);
+  if (summary !== undefined) print('', summary);
   process.stdout.write(`        see ${report}\n`);
-  if (violations.length > 0) process.exitCode = 1;
+  if (failures.length > 0) process.exitCode = 1;
 }
 
 async function run(options: Options): Promise<void> {

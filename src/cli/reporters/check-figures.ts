@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { ResourceCheckStartEvent } from '../../experiment/check/check-run.ts';
 import type { ScenarioFigures } from '../../experiment/verdict/measure.ts';
-import { type FigureColumn, figureColumns } from '../../experiment/report/wording/figures.ts';
+import { type FigureColumn, figureColumns, formatLongestDowntime } from '../../experiment/report/wording/figures.ts';
 import type { ScenarioResult } from '../../experiment/report/wording/results.ts';
-import { formatElapsed, pluralize } from '../../util/text.ts';
+import { pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
 
 /* Lays out the figures in the text output of `lab check`. */
@@ -42,10 +42,10 @@ export function alignFigures(
 export function formatLongestOutage(results: readonly ScenarioResult[]): readonly string[] {
   const [longest] = results.toSorted((a, b) => (b.downtimeMs ?? 0) - (a.downtimeMs ?? 0));
   if (!longest?.breakdown) return [];
-  const { downtimeMs = 0, scenario, breakdown, caveat } = longest;
+  const { scenario, breakdown, caveat } = longest;
   const indent = ' '.repeat(11);
   return [
-    `  longest outage: ${formatElapsed(downtimeMs)}, in scenario "${scenario}"`,
+    `  longest outage: ${formatLongestDowntime(longest)}, in scenario "${scenario}"`,
     wrapToTerminal(indent, breakdown),
     ...(caveat === undefined ? [] : [wrapToTerminal(indent, caveat)]),
   ];
@@ -53,7 +53,7 @@ export function formatLongestOutage(results: readonly ScenarioResult[]): readonl
 
 /** Returns a line that adds up the clients' requests. Empty if there were none. */
 export function formatClientTotals(results: readonly ScenarioResult[]): readonly string[] {
-  const sum = (key: keyof Omit<ScenarioFigures, 'phases'>) =>
+  const sum = (key: keyof Omit<ScenarioFigures, 'phases' | 'stream'>) =>
     results.reduce((total, item) => total + (item[key] ?? 0), 0);
   if (sum('requests') === 0) return [];
   const writes = results.filter(({ acknowledgedWrites }) => acknowledgedWrites !== undefined);

@@ -1,6 +1,4 @@
 import type { CheckListener, CoverageGap } from '../../experiment/check/check-run.ts';
-import type { LabCheckSummary } from '../../experiment/check/run-check.ts';
-import { getStableScenarioName } from '../../experiment/history/scenario-aliases.ts';
 import { listResultDetails, type ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
@@ -8,6 +6,9 @@ import { waitProgressLine } from '../progress-line.ts';
 import { createColourStream, supportsColour } from '../terminal.ts';
 import { alignFigures, formatClientTotals, formatLongestOutage, listFigureColumns } from './check-figures.ts';
 import { createStyler } from './format.ts';
+import type { LabCheckSummary } from '../../experiment/check/result-collector.ts';
+import { getStableScenarioName } from '../../experiment/history/scenario-names.ts';
+import { describeTotalDowntime } from '../../experiment/report/wording/figures.ts';
 
 interface CheckView extends CheckListener {
   readonly onEnd: (outcome: LabCheckSummary) => void;
@@ -100,6 +101,8 @@ export function createTextCheckView(): CheckView {
       const prefix = `  ${paint(colour, word)}${' '.repeat(indent.length - 2 - word.length)}`;
       const ownColumns = result.downtimeMs === undefined ? [] : columns;
       print(alignFigures(prefix, escapeControlCharacters(result.message), ownColumns, result));
+      const total = describeTotalDowntime(result);
+      if (total !== undefined) print(indent + total);
       for (const [label, text] of listResultDetails(result)) {
         // A command must stay on one line so that it can be copied.
         if (text === result.rerun) print(indent + label + text);

@@ -11,11 +11,12 @@ export function createTestResultsView(paths: readonly string[]) {
   const onRunning = (runs: readonly TestRun[]) =>
     waitProgressLine.setActivity(runs.map(({ path }) => path).join(', ') || undefined);
 
-  const onResult = ({ run, ms, failure, failureDetails, report, isKept }: TestRunResult) => {
+  const onResult = ({ run, ms, failure, failureDetails, report, isKept, warnings }: TestRunResult) => {
     // Whole seconds: `12 s`, not `12.0 s`.
     const line = `${run.path.padEnd(width)}    ${formatElapsed(1000 * Math.round(ms / 1000)).replace('.0', '')}`;
     if (failure === undefined) {
       print('passed', line);
+      for (const warning of warnings) print('', `warning: ${warning}`);
       return;
     }
     print('FAILED', `${line}: ${failure}`);

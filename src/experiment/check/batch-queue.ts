@@ -4,13 +4,13 @@ import { formatServiceEndpoint } from '../observer/endpoints.ts';
 import { getFaultByName } from '../faults/all.ts';
 import { testAgents } from './agents/test-agents.ts';
 import { ClusterScenarioRunner, listScenarioTargets } from './cluster-scenario-runner.ts';
-import { listProbeTargets } from './probe-targets.ts';
 import type { SelectedResource, CheckRun, ResourceCheckStartEvent } from './check-run.ts';
 import { createOrderedListenerFactory, type OrderedListener } from './ordered-listener.ts';
 import type { ClusterScenario } from './scenario.ts';
 import { agentScenarios } from './scenarios/all.ts';
 import { clusterScenarios } from './scenarios/cluster.ts';
 import { serviceScenarios } from './scenarios/service.ts';
+import { listProbeTargets } from '../run/measurement.ts';
 
 type NamedScenario = readonly [name: string, scenario: ClusterScenario];
 
@@ -89,7 +89,7 @@ function getMeasuringMethod(run: CheckRun, service: ClusterService): ResourceChe
   const { clients } = run.options;
   if (listSelectedFaultScenarios(run).length === 0) return undefined;
   if (clients) return clients.write === undefined ? 'read-client' : 'write-client';
-  return listProbeTargets(run, service).length > 0 ? 'probe' : undefined;
+  return listProbeTargets(run.tested, service.resources).length > 0 ? 'probe' : undefined;
 }
 
 function describeService(run: CheckRun, service: ClusterService): ResourceCheckStartEvent {
@@ -108,19 +108,17 @@ function describeService(run: CheckRun, service: ClusterService): ResourceCheckS
   };
 }
 
-/** A work queue from which each idle cluster takes the next batch. Verdicts are reported in queue order. */
+/** The batches of one run. Whichever cluster runs them, their verdicts are reported in queue order. */
 export class BatchQueue {
-  /** False if any cluster was unhealthy before a fault was injected. */
-  isHealthy = true;
-  #hasFailed = false;
-  readonly #pending: ScenarioBatch[];
+  readonly #batches: readonly ScenarioBatch[];
+  readonly #started = new Set<ScenarioBatch>();
   /** The fault scenarios that have not finished, for each service. */
   readonly #unfinished = new Map<ClusterService, Set<NamedScenario>>();
 
   /** @param faults - empty if only agents are being tested */
   constructor(first: CheckRun, selection: readonly SelectedResource[], faults: readonly NamedScenario[]) {
     const nextListener = createOrderedListenerFactory(first.listener);
-    this.#pending = listSelectedServices(first, selection).flatMap((service) => {
+    this.#batches = listSelectedServices(first, selection).flatMap((service) => {
       const selected = selection.filter(({ resource }) => service.resources.includes(resource));
       this.#unfinished.set(service, new Set(faults));
       const agentBatch = { service, selected, listener: nextListener() };
@@ -135,20 +133,13 @@ export class BatchQueue {
     });
   }
 
-  /** Counts the pending batches that have something to run. */
-  countPending(run: CheckRun): number {
-    return this.#pending.filter((batch) => hasWork(run, batch)).length;
-  }
-
-  /** Reserves the next non-empty batch for a cluster that is starting, so that it never starts for nothing. */
-  reserve(run: CheckRun): ScenarioBatch | undefined {
-    const index = this.#pending.findIndex((batch) => hasWork(run, batch));
-    return index < 0 ? undefined : this.#pending.splice(index, 1)[0];
-  }
-
-  /** Returns a reserved batch to the front of the queue. */
-  release(batch: ScenarioBatch): void {
-    this.#pending.unshift(batch);
+  /**
+   * Finishes the batches that have nothing to run, which only report why, and returns the others.
+   * @throws LabError
+   */
+  async takeRunnable(run: CheckRun): Promise<ScenarioBatch[]> {
+    for (const batch of this.#batches) if (!hasWork(run, batch)) await this.run(run, batch);
+    return this.#batches.filter((batch) => !this.#started.has(batch));
   }
 
   /**
@@ -156,7 +147,7 @@ export class BatchQueue {
    * scenarios as not tested.
    */
   end(run: CheckRun): void {
-    for (const batch of this.#pending.splice(0)) {
+    for (const batch of this.#batches.filter((candidate) => !this.#started.has(candidate))) {
       batch.listener.end();
       if (!batch.scenarios && hasWork(run, batch))
         run.addGap(`agent scenarios for ${batch.service.id}`, 'the run was aborted');
@@ -167,44 +158,29 @@ export class BatchQueue {
   }
 
   /**
-   * Brings forward the first two batches that take a guest down, since they are the slowest. Output order is
-   * unaffected. The agent batch goes between them, because it needs a cluster that has not seen a fault.
-   */
-  prioritizeGuestLoss(): void {
-    const [first, second] = this.#pending.filter(takesGuestDown);
-    const front = [first, this.#pending[0], second].filter((batch) => batch !== undefined);
-    this.#pending.splice(0, Infinity, ...new Set([...front, ...this.#pending]));
-  }
-
-  /**
-   * Runs batches until the queue is empty. After an error, no cluster starts another batch.
-   * @param leavesLast - whether to leave the last batch to another cluster
+   * Runs a batch on a cluster.
    * @throws LabError
    */
-  async runOn(run: CheckRun, leavesLast = false): Promise<void> {
+  async run(run: CheckRun, batch: ScenarioBatch): Promise<void> {
     const originalListener = run.listener;
-    const mayContinue = () => this.isHealthy && !this.#hasFailed && (!leavesLast || this.countPending(run) > 1);
+    this.#started.add(batch);
+    run.listener = batch.listener;
     try {
-      for (let batch; mayContinue() && (batch = this.#pending.shift());) {
-        run.listener = batch.listener;
-        await this.#runBatch(run, batch).finally(batch.listener.end);
-      }
-    } catch (error) {
-      this.#hasFailed = true;
-      throw error;
+      await this.#runScenarios(run, batch);
     } finally {
+      batch.listener.end();
       run.listener = originalListener;
     }
   }
 
-  async #runBatch(run: CheckRun, { service, selected, scenarios }: ScenarioBatch): Promise<void> {
+  async #runScenarios(run: CheckRun, { service, selected, scenarios }: ScenarioBatch): Promise<void> {
     if (scenarios) {
       const runner = new ClusterScenarioRunner(run);
       for (const named of scenarios) {
         const wasHealthy = await runner.test(service, named);
         this.#unfinished.get(service)?.delete(named);
         if (wasHealthy) continue;
-        this.isHealthy = false;
+        run.shared.wasUnhealthy = true;
         break;
       }
       return;
@@ -213,4 +189,14 @@ export class BatchQueue {
     if (run.hasHadFault && run.canRestore && hasAgentsToTest(run, selected)) run.isDirty = true;
     for (const resource of selected) await testAgents(run, resource);
   }
+}
+
+/**
+ * Brings forward the first two batches that take a guest down, since they are the slowest. The first batch, which
+ * may test agents, goes between them, because it needs a cluster that has not seen a fault.
+ */
+export function prioritizeGuestLoss(batches: readonly ScenarioBatch[]): ScenarioBatch[] {
+  const [first, second] = batches.filter(takesGuestDown);
+  const agents = batches[0]?.scenarios ? undefined : batches[0];
+  return [...new Set([first, agents, second, ...batches].filter((batch) => batch !== undefined))];
 }

@@ -1,15 +1,16 @@
-import { renderJunitXml } from '../report/junit.ts';
+import { renderJunitXml, type JunitProperties } from '../report/junit.ts';
 import type { ScenarioFigures } from '../verdict/measure.ts';
 import { formatScenarioResult, type ScenarioResult } from '../report/wording/results.ts';
 import type { CoverageGap } from './check-run.ts';
-import { getStableScenarioName } from '../history/scenario-aliases.ts';
+import { getStableScenarioName } from '../history/scenario-names.ts';
 
 const suite = 'lab check';
 
 /** Returns a scenario's figures under the names that `--json` gives them. */
-function listFigures(result: ScenarioFigures): Readonly<Record<string, number | undefined>> {
-  const { downtimeMs, phases, requests, failedRequests, acknowledgedWrites, lostWrites } = result;
-  return { downtimeMs, ...phases, requests, failedRequests, acknowledgedWrites, lostWrites };
+function listFigures(result: ScenarioFigures): JunitProperties {
+  const { downtimeMs, stream, totalDowntimeMs, phases, requests, failedRequests, acknowledgedWrites, lostWrites } =
+    result;
+  return { downtimeMs, stream, totalDowntimeMs, ...phases, requests, failedRequests, acknowledgedWrites, lostWrites };
 }
 
 /** Renders the results of `lab check` as JUnit XML. Coverage gaps appear as skipped tests. */

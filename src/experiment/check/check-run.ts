@@ -1,9 +1,6 @@
 import { provisionLab } from '../../api/up.ts';
 import { toQuietSession } from '../../context/session.ts';
-import { pollIgnoringFailures } from '../../util/poll.ts';
 import { quoteArgv } from '../../util/quote.ts';
-import type { ClientConfig } from '../clients/client-options.ts';
-import type { RunningClients } from '../clients/start-clients.ts';
 import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import type { LabCheckpoint } from '../run/checkpoint.ts';
@@ -13,8 +10,13 @@ import { judgeScenario, type ScenarioOutcome } from '../verdict/policy.ts';
 import type { PolicySettings, ScenarioRecord } from '../history/record.ts';
 import type { ScenarioResult } from '../report/wording/results.ts';
 import type { WorkerCluster } from '../run/worker-clusters.ts';
-import { agentScenarioGroupName, agentScenarios, initialHealthScenarioName } from './scenarios/all.ts';
+import { agentScenarios, initialHealthScenarioName } from './scenarios/all.ts';
 import type { FailoverSettings } from '../history/cluster-state.ts';
+import { agentScenarioGroupName } from '../history/scenario-names.ts';
+import type { MeasurementOptions } from '../run/measurement.ts';
+import { addOutcomeToReport } from '../run/report-verdicts.ts';
+import { isFailingVerdict } from '../report/data.ts';
+import { redactSecretsInData } from '../../util/redact-secrets.ts';
 
 /** Emitted when `lab check` starts on a service. */
 export interface ResourceCheckStartEvent {
@@ -45,6 +47,10 @@ export class SharedCheckState {
   policy: PolicySettings = { exemptions: [], packagedAgentIds: [] };
   /** The available worker clusters. */
   workers: readonly WorkerCluster[] = [];
+  /** Whether the scheduler made any predictions. */
+  hasPredicted = false;
+  /** Set once any cluster was unhealthy before a fault, which makes later results meaningless. */
+  wasUnhealthy = false;
   candidateFixes: readonly CandidateFix[] = [];
   /** Undefined without Pacemaker. */
   failoverSettings: FailoverSettings | undefined;
@@ -85,16 +91,20 @@ export interface SelectedResource {
 }
 
 /** The user's options that apply to each cluster in a `lab check` run. */
-export interface CheckRunOptions {
+export interface CheckRunOptions extends MeasurementOptions {
   /** The scenarios to run. Defaults to all. */
   readonly only?: readonly string[];
   /** The guest that faults should target. The service is moved there first. */
   readonly on?: string;
-  readonly clients?: ClientConfig;
-  /** The downtime limit for a service without clients. */
-  readonly maxProbeDowntimeMs: number;
   /** Rewrites a `lab` command into the form that the user has to run. */
   readonly localizeCommands: (command: string) => string;
+}
+
+/** Like `addOutcomeToReport`, but also fails the experiment if the scenario failed. */
+export function addCheckOutcome(runner: ExperimentRunner, outcome: ScenarioOutcome, worker?: string) {
+  const results = addOutcomeToReport(runner, outcome, worker);
+  for (const { verdict, message } of results) if (isFailingVerdict(verdict)) runner.addFailure(message);
+  return results;
 }
 
 /** The state of `lab check` on one cluster. */
@@ -110,12 +120,10 @@ export class CheckRun {
   hasHadFault = false;
   /** Whether the cluster is back at its checkpoint, and has run its last scenario. */
   isRestored = false;
-  /** Whether the scheduler made any predictions. */
-  hasPredicted = false;
   /** The snapshot from before the first fault. Undefined until it is taken, or if snapshots are unavailable. */
   checkpoint: LabCheckpoint | undefined;
-  /** On a worker cluster, adds a scenario to the worker's own recording and returns that recording's name. */
-  addToWorkerReport: ((outcome: ScenarioOutcome) => string) | undefined;
+  /** On a worker cluster, the name of its own recording. */
+  workerName: string | undefined;
 
   constructor(
     tested: ClusterUnderTest,
@@ -158,25 +166,18 @@ export class CheckRun {
       ...(scenario === initialHealthScenarioName ? [] : ['--only', scenario]),
       ...(victim ? ['--on', victim] : []),
     ]);
-    const record = { from: Date.now(), to: Date.now(), ...observed, rerun: this.options.localizeCommands(command) };
+    // The histories have been redacted by their recorder.
+    const { histories, ...others } = observed;
+    const rerun = this.options.localizeCommands(command);
+    const record = { from: Date.now(), to: Date.now(), ...redactSecretsInData(others), histories, rerun };
     const outcome = judgeScenario(record, this.shared.policy);
     this.shared.finished.push(outcome);
-    this.listener.onRecord({ record, worker: this.addToWorkerReport?.(outcome) });
+    if (this.workerName !== undefined) addCheckOutcome(this.runner, outcome);
+    this.listener.onRecord({ record, worker: this.workerName });
   }
 
   addGap(what: string, why: string): void {
     this.listener.onGap({ what, why });
-  }
-
-  /**
-   * Starts the user's clients, if any. Retries for a while, as a newly started server may not be ready.
-   * @throws LabError
-   */
-  async startClients(): Promise<RunningClients | undefined> {
-    const { clients } = this.options;
-    if (!clients) return undefined;
-    const start = () => this.runner.startClients(clients);
-    return (await pollIgnoringFailures(start, 15_000, this.runner.signal)) ?? start();
   }
 
   /**
@@ -192,15 +193,5 @@ export class CheckRun {
       await provisionLab(toQuietSession(this.tested.context.session));
     this.isDirty = false;
     this.hasHadFault = false;
-  }
-
-  /**
-   * Restores the checkpoint while other clusters are still running scenarios.
-   * @throws LabError
-   */
-  async restoreEarly(): Promise<void> {
-    this.isDirty = true;
-    await this.resetIfDirty();
-    this.isRestored = true;
   }
 }

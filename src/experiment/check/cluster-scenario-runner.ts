@@ -45,6 +45,9 @@ async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: st
   const ending = await executor.run(on, previousVictim);
   const { histories, victim } = executor;
   const events = run.runner.events().filter(({ at }) => at >= from);
+  const primitives = scenarioCase.service.resources.flatMap((resource) => resource.primitives);
+  // Another service's slow stop does not explain this one's outage.
+  const isOwnResource = (id?: string) => id === undefined || primitives.some((primitive) => primitive.id === id);
   const record: ScenarioRecord = {
     ...planRecord(scenarioCase),
     subject: describeScenarioCase(scenarioCase, victim),
@@ -52,7 +55,7 @@ async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: st
     from,
     to: Date.now(),
     histories,
-    events: run.runner.loggedEvents().filter(({ at }) => at >= from),
+    events: run.runner.loggedEvents().filter(({ at, resource }) => at >= from && isOwnResource(resource)),
     settings: run.shared.failoverSettings,
     violations: [
       ...executor.violations,

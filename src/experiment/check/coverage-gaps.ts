@@ -1,4 +1,4 @@
-import { listProbedEndpoints, listSelectedServices } from './batch-queue.ts';
+import { listProbedEndpoints, listSelectedServices, listSelectedFaultScenarios } from './batch-queue.ts';
 import type { CheckRun, SelectedResource } from './check-run.ts';
 
 /** Reports a gap for each promotable resource whose replication lab cannot observe, unless cluster.health is set. */
@@ -33,4 +33,13 @@ export function reportClientGaps(run: CheckRun, selection: readonly SelectedReso
       run.addGap(`availability of ${id}`, 'there is no port to probe, and lab.yaml defines no clients');
     else if (!clients?.write) run.addGap(`data integrity of ${id}`, 'lab.yaml defines no write client');
   }
+}
+
+/** Reports what the fault scenarios, if any were selected, could not show. */
+export function reportCoverageGaps(run: CheckRun, selection: readonly SelectedResource[], isHealthy: boolean): void {
+  if (listSelectedFaultScenarios(run).length === 0) return;
+  if (isHealthy) {
+    reportReplicationGaps(run, selection);
+    reportClientGaps(run, selection);
+  } else run.addGap('failover scenarios', 'the cluster is unhealthy');
 }

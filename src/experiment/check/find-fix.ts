@@ -97,8 +97,8 @@ async function tryFix(run: CheckRun, fix: CandidateFix, scenario: string, rerunO
           hasPassed = judgeScenario(await rerunOn(copy), run.shared.policy).verdict === 'passed';
         };
         const number = [...run.shared.fixAttempts.keys()].indexOf(fix) + 1;
-        const experiment = { name: `check/fix-${number}`, scenario };
-        const [error] = (await runExperiment(createTestbed(tested.context), experiment)).violations;
+        const experiment = { name: `check/fix-${number}`, scenario, isRecordOnly: true } as const;
+        const { error } = await runExperiment(createTestbed(tested.context), experiment);
         if (error !== undefined) throw new LabError(error);
       },
     );

@@ -5,22 +5,24 @@ import { collectStartupEvidence } from '../observer/evidence/collect.ts';
 import { describeExpectation } from '../observer/expectations.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import type { FailureEvidence } from '../history/evidence.ts';
-import type { ScenarioOutcome } from '../verdict/policy.ts';
 import { describeCauses } from '../report/wording/findings.ts';
 import type { ScenarioRecord } from '../history/record.ts';
 import type { Violation } from '../history/violation.ts';
 import { listProbedEndpoints } from './batch-queue.ts';
 import { findFixForFailure, toSuggestedFix } from './find-fix.ts';
-import type { TopLevelResource, ConfigRisk } from '../clusters/inspection.ts';
+import type { ConfigRisk } from '../clusters/inspection.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { establishBaseline } from '../run/baseline.ts';
 import { canJoinLabNetwork } from '../programs/test-environment.ts';
-import type { CheckRun } from './check-run.ts';
+import type { CheckRun, SelectedResource } from './check-run.ts';
 import { initialHealthScenarioName, risksScenarioName } from './scenarios/all.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
+import { judgeScenario } from '../verdict/policy.ts';
+import { describeViolation } from '../report/wording/violations.ts';
+import { startMeasurement } from '../run/measurement.ts';
 
 /* The checks that `lab check` runs before injecting any fault. */
 
@@ -90,9 +92,10 @@ const getFirstNode = ({ tested }: CheckRun) => tested.context.hosts.host(assertD
  */
 export async function checkInitialHealth(
   run: CheckRun,
-  selected: readonly TopLevelResource[],
+  selection: readonly SelectedResource[],
 ): Promise<ScenarioRecord> {
   const from = Date.now();
+  const selected = selection.map(({ resource }) => resource);
   run.listener.onProgress('inspecting the guests');
   try {
     const { history, violations } = await establishBaseline(run.tested, selected);
@@ -138,18 +141,19 @@ const describeForecast = (undecided: readonly string[]) =>
 
 /**
  * Reports the scheduler's predictions and configuration risks. Collects fixes even if `risks` is not selected.
- * @param health - if this check failed, its causes are not repeated, and no predictions are made
+ * @param healthRecord - if this check failed, its causes are not repeated, and no predictions are made
  */
 export async function reportRisks(
   run: CheckRun,
-  selected: readonly TopLevelResource[],
-  health: ScenarioOutcome,
+  selection: readonly SelectedResource[],
+  healthRecord: ScenarioRecord,
 ): Promise<void> {
   const { tested } = run;
   const { context, inspection, nodes, resources } = tested;
   const expectations = tested.running.map((resource) => tested.getExpectation(resource));
-  const ids = selected.flatMap(({ id }) => listServiceResourceIds(id, expectations));
-  const shouldReport = ({ resource }: ConfigRisk) =>
+  const ids = selection.flatMap(({ resource }) => listServiceResourceIds(resource.id, expectations));
+  const health = judgeScenario(healthRecord, run.shared.policy);
+  const shouldReport = ({ resource }: Pick<ConfigRisk, 'resource'>) =>
     run.isSelected(risksScenarioName) && (!resource || ids.includes(resource));
 
   run.listener.onProgress('simulating failures with the Pacemaker scheduler');
@@ -157,15 +161,15 @@ export async function reportRisks(
     const forecast = await inspection.forecast?.(getFirstNode(run), resources, expectations, ids);
     run.shared.candidateFixes = forecast?.candidateFixes ?? [];
     if (health.verdict !== 'passed') return;
-    run.hasPredicted = forecast !== undefined && expectations.length > 0 && run.isSelected(risksScenarioName);
+    run.shared.hasPredicted = forecast !== undefined && expectations.length > 0 && run.isSelected(risksScenarioName);
     const violations = forecast?.predictions.filter(shouldReport) ?? [];
-    for (const { resource, message, causes, fix } of violations)
+    for (const { resource, failure, violation, causes, fix } of violations)
       addConfigViolation(
         run,
-        { type: 'risk', resource, detail: `predicted: ${message}` },
+        { type: 'risk', resource, detail: `predicted: if ${failure}, ${describeViolation(violation)}` },
         { evidence: causes.map(toEvidence), fix: fix && toSuggestedFix(context.lab, fix) },
       );
-    if (run.hasPredicted && violations.length === 0)
+    if (run.shared.hasPredicted && violations.length === 0)
       run.listener.onInfo({ event: 'prediction', message: describeForecast(forecast?.undecided ?? []) });
   });
   if (!run.isSelected(risksScenarioName)) return;
@@ -181,10 +185,10 @@ export async function reportRisks(
 /** Reports a failed health check, after trying the candidate fixes. */
 export async function reportUnhealthyCluster(
   run: CheckRun,
-  selected: readonly TopLevelResource[],
+  selection: readonly SelectedResource[],
   health: ScenarioRecord,
 ): Promise<void> {
-  const fix = await findFixForFailure(run, health, (copy) => checkInitialHealth(copy, selected));
+  const fix = await findFixForFailure(run, health, (copy) => checkInitialHealth(copy, selection));
   run.addRecord({ ...health, fix });
 }
 
@@ -203,7 +207,7 @@ export function loadFailoverSettings(run: CheckRun): Promise<void> {
  */
 export async function assertClientsWork(run: CheckRun): Promise<void> {
   try {
-    await (await run.startClients())?.halt();
+    await (await startMeasurement(run.tested, run.runner, run.options, []))?.stop();
   } catch (error) {
     if (!(error instanceof FirstRequestFailedError)) throw error;
     const hints = ['the cluster is healthy, so check the client program and the server it connects to'];

@@ -1,26 +1,74 @@
+import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ExperimentRunner } from '../run/experiment.ts';
-import { judgeScenario, type ScenarioOutcome } from '../verdict/policy.ts';
-import type { PolicySettings, ScenarioRecord } from '../history/record.ts';
+import { judgeScenario, type ScenarioOutcome, applyPolicy } from '../verdict/policy.ts';
 import type { ScenarioResult } from '../report/wording/results.ts';
-import type { CheckListener, CheckRunListener, CoverageGap } from './check-run.ts';
-import { addOutcomeToReport } from './report-verdicts.ts';
+import {
+  type CheckListener,
+  type CheckRunListener,
+  type CoverageGap,
+  type SharedCheckState,
+  addCheckOutcome,
+} from './check-run.ts';
+import type { LabCheckOptions } from './check-options.ts';
+import { createJunitWriter } from '../report/junit-file.ts';
+import { renderCheckJunit } from './check-junit.ts';
+import type { CheckRecording } from '../history/record.ts';
+import { writeTrackedFile } from '../report/manifest.ts';
+import { formatErrorWithCauses } from '../../model/errors.ts';
+
+/** How a run of `lab check` ended. */
+export interface CheckEnding {
+  /** The error that prevented some scenarios from running, or the lab from being restored. */
+  readonly error?: string;
+  /** False if only the final restore failed. */
+  readonly isAborted: boolean;
+  /** The path of report.html. */
+  readonly report: string;
+}
+
+/** The outcome of `lab check`. */
+export interface LabCheckSummary extends CheckEnding {
+  readonly results: readonly ScenarioResult[];
+  readonly gaps: readonly CoverageGap[];
+  readonly exitCode: 0 | 1;
+}
+
+const unfinishedMessage = 'lab check exited before all scenarios had finished';
 
 /** Passes each record through the policy as it arrives, so that results appear while the check is still running. */
 export class ResultCollector {
-  readonly results: ScenarioResult[] = [];
-  readonly gaps: CoverageGap[] = [];
+  readonly #results: ScenarioResult[] = [];
+  readonly #gaps: CoverageGap[] = [];
   readonly #outcomes: ScenarioOutcome[] = [];
   readonly #output: CheckListener;
-  readonly #policy: PolicySettings;
+  readonly #shared: SharedCheckState;
+  readonly #writeJunit: (ending?: Pick<CheckEnding, 'error'>) => void;
 
-  constructor(output: CheckListener, policy: PolicySettings) {
-    this.#output = output;
-    this.#policy = policy;
+  /** @throws InvalidInputError if the JUnit file cannot be written */
+  constructor(options: CheckListener & Pick<LabCheckOptions, 'junit'>, shared: SharedCheckState) {
+    this.#output = options;
+    this.#shared = shared;
+    this.#writeJunit = createJunitWriter(
+      options.junit,
+      ({ error }: Pick<CheckEnding, 'error'> = { error: unfinishedMessage }) =>
+        renderCheckJunit(this.#results, this.#gaps, error),
+    );
   }
 
-  get records(): readonly ScenarioRecord[] {
-    return this.#outcomes.map(({ record }) => record);
+  /** Saves everything that was recorded as recording.json, and derives the exit code from it. */
+  finish(ending: CheckEnding): LabCheckSummary {
+    const { policy, hasPredicted } = this.#shared;
+    const records = this.#outcomes.map(({ record }) => record);
+    const recording: CheckRecording = { ...policy, records, hasPredicted, error: ending.error };
+    writeTrackedFile(join(dirname(ending.report), 'recording.json'), JSON.stringify(recording));
+    this.#writeJunit(ending);
+    return { ...ending, results: this.#results, gaps: this.#gaps, exitCode: applyPolicy(recording).exitCode };
+  }
+
+  /** Notes in the JUnit file that an error ended the run. */
+  abort(error: unknown): void {
+    this.#writeJunit({ error: `${unfinishedMessage}: ${formatErrorWithCauses(error)}` });
   }
 
   /** @param runner - the runner that writes the main report */
@@ -28,16 +76,17 @@ export class ResultCollector {
     return {
       ...this.#output,
       onRecord: ({ record, worker }) => {
-        const outcome = judgeScenario(record, this.#policy, this.#outcomes);
+        const outcome = judgeScenario(record, this.#shared.policy, this.#outcomes);
         this.#outcomes.push(outcome);
-        for (const result of addOutcomeToReport(runner, outcome, worker)) {
-          this.results.push(result);
+        for (const result of addCheckOutcome(runner, outcome, worker)) {
+          this.#results.push(result);
+          this.#writeJunit();
           this.#output.onResult(result);
         }
       },
       onGap: (gap) => {
-        if (this.gaps.some((other) => isDeepStrictEqual(other, gap))) return;
-        this.gaps.push(gap);
+        if (this.#gaps.some((other) => isDeepStrictEqual(other, gap))) return;
+        this.#gaps.push(gap);
         runner.addNote(`Not tested: ${gap.what}: ${gap.why}`);
       },
       onInfo: (info) => {

@@ -1,6 +1,5 @@
 import { isExpectedFailure } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
-import { startTcpProbe } from '../clients/tcp-probe.ts';
 import { listGuestsWhereActive } from '../clusters/instances.ts';
 import type { ClusterService } from '../clusters/services.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
@@ -13,10 +12,9 @@ import {
 import { NoProcessError } from '../faults/inject.ts';
 import { hasConverged } from '../verdict/assess-period.ts';
 import type { Violation } from '../history/violation.ts';
-import { readClientHistory } from '../run/read-clients.ts';
-import { listProbeTargets } from './probe-targets.ts';
 import type { CheckRun } from './check-run.ts';
 import type { ClusterScenario } from './scenario.ts';
+import { startMeasurement } from '../run/measurement.ts';
 
 /** A scenario applied to one service and one of the scenario's `targets`. */
 export interface ScenarioCase {
@@ -128,30 +126,13 @@ export class ScenarioExecutor {
    * Records a fault test while the clients or the probe are running.
    * @returns whether the cluster is ready for another fault
    */
-  async #inject(faultTest: Omit<FaultTestOptions, 'readClients'>, isPreparation?: true): Promise<boolean> {
+  async #inject(faultTest: FaultTestOptions, isPreparation?: true): Promise<boolean> {
     const { tested, runner, options } = this.#run;
-    const { service } = this.#case;
+    const { resources } = this.#case.service;
     this.#run.hasHadFault = true;
-    const clients = await this.#run.startClients();
-    const targets = listProbeTargets(this.#run, service);
-    const probe = targets.length > 0 ? await startTcpProbe(tested.context, targets) : undefined;
-    try {
-      const history = await runFaultTest(tested, runner, {
-        ...faultTest,
-        resources: service.resources,
-        readClients: async (isFinal, soFar) =>
-          clients && options.clients && readClientHistory(clients, options.clients, soFar, isFinal, runner.signal),
-        readProbe: async () => {
-          const recorded = await probe?.read();
-          if (probe && !recorded) this.#run.addGap(`downtime of ${service.id}`, 'the probe stopped unexpectedly');
-          return recorded && { ...recorded, maxDowntimeMs: options.maxProbeDowntimeMs };
-        },
-      });
-      this.histories.push({ ...history, isPreparation });
-      return hasConverged(history);
-    } finally {
-      probe?.stop();
-      await clients?.halt();
-    }
+    const source = await startMeasurement(tested, runner, options, resources);
+    const history = await runFaultTest(tested, runner, { ...faultTest, resources, source });
+    this.histories.push({ ...history, isPreparation });
+    return hasConverged(history);
   }
 }

@@ -1,6 +1,6 @@
 import { invalidInput } from '../../model/errors.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
-import type { SelectedResource } from './check-run.ts';
+import { type SelectedResource, type CheckRun } from './check-run.ts';
 
 /**
  * Resolves the user's resource IDs. An empty list selects every resource.
@@ -24,5 +24,23 @@ export function selectResources(
     const isFullySelected = ids.length === 0 || ids.includes(resource.id);
     const primitives = resource.primitives.flatMap(({ id }) => (isFullySelected || ids.includes(id) ? id : []));
     return isFullySelected || primitives.length > 0 ? { resource, primitives } : [];
+  });
+}
+
+/**
+ * Removes the resources that cannot be tested from a selection, and reports them as not tested.
+ * @param skipsPackagedAgents - their bugs say nothing about the user's cluster
+ */
+export function selectTestableResources(
+  run: CheckRun,
+  selection: readonly SelectedResource[],
+  skipsPackagedAgents: boolean,
+): readonly SelectedResource[] {
+  const skippedAgents = skipsPackagedAgents ? run.shared.policy.packagedAgentIds : [];
+  return selection.flatMap(({ resource, primitives }) => {
+    if (resource.skipReason === undefined)
+      return { resource, primitives: primitives.filter((id) => !skippedAgents.includes(id)) };
+    run.addGap(resource.id, resource.skipReason);
+    return [];
   });
 }

@@ -1,7 +1,7 @@
 import { formatElapsed } from '../../util/text.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
 import { pacemakerOpTimeoutMs } from '../clusters/pacemaker/agent-calls.ts';
-import { actionsByState, type TimedClusterEvent } from '../history/events.ts';
+import { type TimedClusterEvent, listLoggedActions } from '../history/events.ts';
 import type { Violation } from '../history/violation.ts';
 
 /**
@@ -13,18 +13,16 @@ export function findSlowActions(
   resources: readonly TopLevelResource[],
 ): readonly Violation[] {
   const primitives = resources.flatMap((resource) => resource.primitives);
-  return events.flatMap(({ at, guest, resource = '', state }, n) => {
-    const action = actionsByState[state] ?? '';
+  return listLoggedActions(events).flatMap(({ action, resource, from, to = from }) => {
     if (!primitives.find(({ id }) => id === resource)?.defaultTimeoutActions?.includes(action)) return [];
-    const end = events.slice(n + 1).find((event) => event.guest === guest && event.resource === resource);
-    if (!end || end.at - at <= pacemakerOpTimeoutMs) return [];
+    if (to - from <= pacemakerOpTimeoutMs) return [];
     const what = `the ${resource} ${action} operation`;
     const defaultTimeout = formatElapsed(pacemakerOpTimeoutMs);
     const limit = `this lab's operation timeout is 180 s, but Pacemaker's default is ${defaultTimeout}`;
     return {
       type: 'risk',
       topic: what,
-      detail: `${what} took ${formatElapsed(end.at - at)}; ${limit}`,
+      detail: `${what} took ${formatElapsed(to - from)}; ${limit}`,
       hint: `set an explicit timeout on ${what}`,
     };
   });

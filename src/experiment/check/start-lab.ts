@@ -1,11 +1,55 @@
 import { provisionLab } from '../../api/up.ts';
-import type { LabContext } from '../../context/context.ts';
+import { type LabContext, withLabContext } from '../../context/context.ts';
 import type { Session } from '../../context/session.ts';
-import { ClusterStartError, isExpectedFailure, RunFailedError } from '../../model/errors.ts';
+import { ClusterStartError, isExpectedFailure, RunFailedError, LabError } from '../../model/errors.ts';
 import { stepIds } from '../../model/ids.ts';
 import { ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import type { LabCheckOptions } from './check-options.ts';
+import { assertNotSimulated } from '../../context/simulation.ts';
+import { canCreateCheckpoint } from '../run/checkpoint.ts';
+import { confirmDangerousCommand } from '../../context/confirm.ts';
+import { type SharedCheckState } from './check-run.ts';
+import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
+import { acquireTestLock } from '../run/test-lock.ts';
+import { removeWorkerClusters } from '../run/worker-clusters.ts';
 
 const command = 'lab check';
+
+/**
+ * Asks for confirmation before disrupting guests that cannot be restored.
+ * @throws DeclinedError, InvalidInputError
+ */
+async function confirmDestructiveCheck(context: LabContext, { yes }: LabCheckOptions): Promise<void> {
+  const { session, lab } = context;
+  assertNotSimulated(context, command, 'cannot run resource agents');
+  if (yes || canCreateCheckpoint(context)) return;
+  const warning =
+    'lab check powers off guests, kills server processes and temporarily renames files that resources use.';
+  await confirmDangerousCommand(
+    session,
+    command,
+    `${warning} The guests in ${lab.name} cannot be restored from a snapshot afterwards. Continue?`,
+  );
+}
+
+/**
+ * Gets the user's approval, and reserves the lab and its worker clusters.
+ * @returns a function that releases the lock
+ * @throws DeclinedError, InvalidInputError, LockHeldError
+ */
+export async function confirmAndLockLab(session: Session, options: LabCheckOptions, shared: SharedCheckState) {
+  await withLabContext(session, async (context) => {
+    shared.workers = listPossibleWorkers(context, options.jobs);
+    shared.fixTestLab = getFixTestLab(context);
+    await confirmDestructiveCheck(context, options);
+  });
+  const copies = shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers;
+  const sandboxes = copies.map(({ sandbox }) => sandbox);
+  const unlock = await acquireTestLock(session, sandboxes);
+  // A run that was killed may have left its worker clusters behind.
+  await removeWorkerClusters(session, copies);
+  return unlock;
+}
 
 /**
  * Runs `lab up`.
@@ -45,4 +89,11 @@ export async function openTestedCluster(
   const isCause = tested.resources.some(({ primitives }) => isNodeOut || primitives.some(hasFailed));
   if (upError.isResourceFailure && tested.nodes.length > 0 && isCause) return tested;
   throw startError;
+}
+
+/** @throws LabError if the cluster is set not to start resources, as they would stay down even after a reboot */
+export async function assertFailoverEnabled(tested: ClusterUnderTest): Promise<void> {
+  const off = (await tested.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
+  if (off)
+    throw new LabError(`failover is disabled: ${off.message}`, `lab ssh ${tested.nodes[0] ?? ''} -- ${off.undo}`);
 }

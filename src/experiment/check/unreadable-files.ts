@@ -4,9 +4,10 @@ import { identifyServer } from '../observer/evidence/failing-server.ts';
 import { type LogExcerpt, readServerLogs } from '../observer/evidence/logs.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
-import { listGuestsHoldingResource } from '../history/samples.ts';
+import { listGuestsHoldingResource, getFaultPeriod } from '../history/samples.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
 import type { Violation } from '../history/violation.ts';
+import { redactSecrets } from '../../util/redact-secrets.ts';
 
 /*
  * A server that cannot read its zone, certificate or data still accepts connections. Without clients, only its log
@@ -35,7 +36,7 @@ export async function findUnreadableFiles(
   history: FaultHistory | undefined,
 ): Promise<readonly Violation[]> {
   const { recoversWithoutFencing, reaction, victims: [victim] = [], affectedResources = [] } = history?.rule ?? {};
-  const failedOver = history?.periods.find(({ after }) => after === 'fault')?.samples.at(-1);
+  const failedOver = history && getFaultPeriod(history)?.samples.at(-1);
   if (
     !history ||
     !failedOver ||
@@ -55,11 +56,12 @@ export async function findUnreadableFiles(
       const readLogs = (name: string) => readServerLogs(hosts.host(name), server, 0);
       const line = findNewFileError(...(await Promise.all([readLogs(node), readLogs(victim)])));
       if (line === undefined) continue;
+      const quote = redactSecrets(line).slice(0, 300);
       violations.push({
         type: 'risk',
         node,
         topic: `file errors on ${node}`,
-        detail: `${node} took over, but may be unable to serve: unlike ${victim}, it logged "${line.slice(0, 300)}"`,
+        detail: `${node} took over, but may be unable to serve: unlike ${victim}, it logged "${quote}"`,
         hint: 'to test responses, set clients.read in lab.yaml',
       });
     }

@@ -1,6 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
 import { InterruptedError, LabError } from '../../model/errors.ts';
-import type { ClientOperation } from '../history/requests.ts';
+import {
+  type ClientOperation,
+  type ClientHistory,
+  listSuccessfulReads,
+  listAcknowledgedWrites,
+  minSteadySuccesses,
+} from '../history/requests.ts';
+import { type RequestSource, waitForRequests } from './request-source.ts';
 
 /** A history line in the format that Jepsen's checkers read. */
 export interface JepsenHistoryLine {
@@ -23,17 +30,20 @@ export type ClientRequestSender = (
   number?: number,
 ) => Promise<{ readonly answered: boolean; readonly message: string }>;
 
-/** How many requests may be in progress at once while the service responds. */
+/** How many writes, and how many reads, may be in progress at once while the service responds. */
 const clientCount = 3;
 
 /** In an outage, all clients may be stuck in a timeout. Further requests then detect the recovery at this interval. */
 const outageIntervalMs = 250;
 
+/** A request that takes this long is probably caught in an outage. */
+const hangMs = 1000;
+
 /** A request uses about this fraction of the time until the next one. */
 const cpuShare = 1 / 3;
 
 /**
- * Returns the time from the start of one request to the start of the next, across all clients. The clients share the
+ * Returns the time from the start of one request to the start of the next in the same stream. The clients share the
  * CPUs with the guests, so without a rate limit they would slow down the failover that they measure. The fastest
  * request approximates the CPU time of one, so the clients use about a third of a CPU, or more at the minimum rate.
  */
@@ -56,63 +66,95 @@ export class FirstRequestFailedError extends LabError {
   }
 }
 
+/** A handle to the user's running client programs. */
+export interface RunningClients extends RequestSource {
+  /** All requests so far. */
+  readonly history: ClientHistory;
+  /** Returns a source for only the requests from now on. The clients keep running when it stops. */
+  readonly fromNow: () => RequestSource;
+}
+
+/** How `startClients` sends and logs requests. */
+export interface ClientLoopOptions {
+  readonly sendRequest: ClientRequestSender;
+  readonly log: (line: JepsenHistoryLine) => void;
+  /** False for read-only clients, which only test availability. */
+  readonly hasWriter: boolean;
+  readonly maxDowntimeMs: number;
+  readonly signal?: AbortSignal;
+}
+
 /**
- * Starts clients that write numbers and read them back until `halt` is called.
- * @param hasWriter - false for read-only clients, which only test availability
+ * Starts clients that write numbers and read them back until they are stopped.
  * @throws LabError if the first write or read fails, and any error from `sendRequest`
  */
-export async function startClients(
-  sendRequest: ClientRequestSender,
-  log: (line: JepsenHistoryLine) => void,
-  hasWriter = true,
-) {
-  const requests = new RequestRecorder(sendRequest, log);
+export async function startClients(options: ClientLoopOptions): Promise<RunningClients> {
+  const { maxDowntimeMs, signal } = options;
+  const requests = new RequestRecorder(options);
   const { operations } = requests;
-  await requests.initialize(hasWriter);
-  const halting = new AbortController();
+  const history = { operations, began: Date.now(), maxDowntimeMs };
+  await requests.initialize();
+  const stop = sendUntilStopped(requests);
+
+  /** @param first - the index of the first operation to include */
+  const createSource = (first: number, stopSource: () => Promise<void>): RequestSource => {
+    const earlierWrites = first > 0 ? listSurvivingWrites(operations) : undefined;
+    const toRequests = (all: readonly ClientOperation[]) => ({
+      clients: { ...history, operations: all.slice(first), earlierWrites },
+    });
+    return {
+      async measure(isEnough, isFinal) {
+        requests.isMeasuring = true;
+        await waitForRequests(() => isEnough(toRequests(requests.listWithOverdue())), maxDowntimeMs, signal);
+        requests.isMeasuring = false;
+        if (isFinal) await stopSource();
+        await requests.readUntilAnswered(maxDowntimeMs);
+        return toRequests(operations);
+      },
+      stop: stopSource,
+    };
+  };
+  return { ...createSource(0, stop), history, fromNow: () => createSource(operations.length, () => Promise.resolve()) };
+}
+
+/** Returns the numbers that were acknowledged, except for those that the last read has already shown to be lost. */
+function listSurvivingWrites(operations: readonly ClientOperation[]): readonly number[] {
+  const { from: readFrom = 0, numbers: read } = listSuccessfulReads(operations).at(-1) ?? {};
+  const stored = new Set(read);
+  return listAcknowledgedWrites(operations).flatMap(({ numbers, to }) =>
+    numbers.filter((number) => to >= readFrom || stored.has(number)),
+  );
+}
+
+/**
+ * Sends requests in the background.
+ * @returns a function that stops the requests. It throws any error that ended them early, other than Ctrl-C
+ */
+function sendUntilStopped(requests: RequestRecorder): () => Promise<void> {
+  const stopping = new AbortController();
   const sent = new Set<Promise<unknown>>();
   let failure: Error | undefined;
 
   async function sendRequests(): Promise<void> {
-    while (!halting.signal.aborted && !failure) {
-      if (requests.canSend()) {
-        const request: Promise<unknown> = requests.send(hasWriter ? requests.nextKind() : 'read').then(
+    while (!stopping.signal.aborted && !failure) {
+      for (const f of requests.listDueKinds()) {
+        const request: Promise<unknown> = requests.send(f).then(
           () => sent.delete(request),
           (error: unknown) => (failure ??= error as Error),
         );
         sent.add(request);
       }
-      await setTimeout(getRequestIntervalMs(requests.fastestMs), undefined, halting).catch(() => undefined);
+      await setTimeout(getRequestIntervalMs(requests.fastestMs), undefined, stopping).catch(() => undefined);
     }
     await Promise.all(sent);
   }
   const ended = sendRequests();
-
-  /**
-   * Reads all numbers, retrying until `allowedMs` after the last response that preceded this call.
-   * @returns all requests, ending with this read
-   */
-  async function read(allowedMs: number): Promise<readonly ClientOperation[]> {
-    const deadline = (operations.findLast(({ answered }) => answered)?.to ?? 0) + allowedMs;
-    while ((await requests.send('read')) !== undefined) {
-      if (requests.now() > deadline) break;
-      await setTimeout(500);
-    }
-    return [...operations];
-  }
-
-  /**
-   * Stops the clients.
-   * @throws any error that terminated a client early, other than Ctrl-C
-   */
-  async function halt(): Promise<void> {
-    if (halting.signal.aborted) return;
-    halting.abort();
+  return async () => {
+    if (stopping.signal.aborted) return;
+    stopping.abort();
     await ended;
     if (failure && !(failure instanceof InterruptedError)) throw failure;
-  }
-
-  return { operations, listWithOverdue: () => requests.listWithOverdue(), read, halt };
+  };
 }
 
 /** Sends and records the requests of all clients. */
@@ -121,8 +163,9 @@ class RequestRecorder {
   readonly operations: ClientOperation[] = [];
   /** The duration of the fastest request that was answered. */
   fastestMs = Infinity;
-  readonly #sendRequest: ClientRequestSender;
-  readonly #log: (line: JepsenHistoryLine) => void;
+  /** Set while a verdict is waiting for requests. */
+  isMeasuring = false;
+  readonly #options: ClientLoopOptions;
   readonly #startedAt = performance.now();
   /** The numbers that belong to this run. All others are ignored. */
   #range = { first: 0, end: Infinity };
@@ -133,11 +176,12 @@ class RequestRecorder {
   #nextProcess = 0;
   #nextValue = 0;
   #nextRead = 0;
+  /** How many reads must still succeed after the last one that failed. */
+  #readsToConfirm = 0;
   #index = 0;
 
-  constructor(sendRequest: ClientRequestSender, log: (line: JepsenHistoryLine) => void) {
-    this.#sendRequest = sendRequest;
-    this.#log = log;
+  constructor(options: ClientLoopOptions) {
+    this.#options = options;
   }
 
   /** Returns the milliseconds since the clients started. */
@@ -149,7 +193,8 @@ class RequestRecorder {
    * Picks this run's range and writes its first number.
    * @throws LabError
    */
-  async initialize(hasWriter: boolean): Promise<void> {
+  async initialize(): Promise<void> {
+    const { hasWriter } = this.#options;
     const sendOrThrow = async (f: ClientOperation['f'], name: string) => {
       const failure = await this.send(f);
       if (failure !== undefined)
@@ -166,32 +211,52 @@ class RequestRecorder {
     await sendOrThrow('add', 'write');
   }
 
-  /** Checks whether another request may start. Requests that are merely slow must not pile up. */
-  canSend(): boolean {
-    if (this.#pending.size < clientCount) return true;
+  /** Returns the kinds of request to start now. */
+  listDueKinds(): readonly ClientOperation['f'][] {
+    const due = this.#options.hasWriter ? { add: true, read: this.#isReadDue() } : { add: false, read: true };
+    return (['add', 'read'] as const).filter((f) => due[f] && this.#canSend(f));
+  }
+
+  /**
+   * Every read returns all numbers, so reads are rarer than writes, and become rarer as the set grows; otherwise an
+   * hour-long run would exhaust memory. While writes succeed but reads are in doubt, a read accompanies each write.
+   */
+  #isReadDue(): boolean {
+    const isHanging = this.#listPending('read').some(({ from }) => this.now() - from > hangMs);
+    const isInDoubt = this.isMeasuring || isHanging || this.#readsToConfirm > 0;
+    const canWrite = this.operations.findLast(({ f }) => f === 'add')?.answered === true;
+    return this.#nextValue >= this.#nextRead || (isInDoubt && canWrite);
+  }
+
+  /** Requests that are merely slow must not pile up. */
+  #canSend(f: ClientOperation['f']): boolean {
+    const pending = this.#listPending(f);
+    if (pending.length < clientCount) return true;
     const paceMs = this.fastestMs / cpuShare;
-    const lastAnswerAt = this.operations.findLast(({ answered }) => answered)?.to ?? 0;
-    const lastStartAt = Math.max(...[...this.#pending].map(({ from }) => from));
-    const isOutage = this.now() - lastAnswerAt > Math.max(1000, paceMs);
+    const lastStartAt = Math.max(...pending.map(({ from }) => from));
+    const isOutage = this.now() - (this.#findLastAnswered(f)?.to ?? 0) > Math.max(hangMs, paceMs);
     return isOutage && this.now() - lastStartAt >= Math.max(outageIntervalMs, paceMs);
   }
 
-  /** Implements `RunningClients.listWithOverdue`. */
+  #listPending(f: ClientOperation['f']) {
+    return [...this.#pending].filter((request) => request.f === f);
+  }
+
+  #findLastAnswered(f: ClientOperation['f']): ClientOperation | undefined {
+    return this.operations.findLast((operation) => operation.f === f && operation.answered);
+  }
+
+  /** Returns `operations`, plus the requests in progress that a later one has overtaken, as if they had failed. */
   listWithOverdue(): readonly ClientOperation[] {
-    const lastStartAt = this.operations.findLast(({ answered }) => answered)?.from ?? 0;
-    const overdue = [...this.#pending].filter(({ from }) => from < lastStartAt);
+    const overdue = [...this.#pending].filter(({ f, from }) => from < (this.#findLastAnswered(f)?.from ?? 0));
     const unanswered = { numbers: [], to: this.now(), answered: false, instance: '' };
     return [...this.operations, ...overdue.map((request) => ({ ...request, ...unanswered }))];
   }
 
-  /**
-   * Chooses between a write and a read. Every read returns all numbers, so reads become rarer as the set grows;
-   * otherwise an hour-long run would exhaust memory.
-   */
-  nextKind(): ClientOperation['f'] {
-    if (this.#nextValue < this.#nextRead) return 'add';
-    this.#nextRead = this.#nextValue + Math.max(10, (this.#nextValue - this.#range.first) / 20);
-    return 'read';
+  /** Reads all numbers, retrying until `allowedMs` after the last successful read. */
+  async readUntilAnswered(allowedMs: number): Promise<void> {
+    const deadline = (this.#findLastAnswered('read')?.to ?? 0) + allowedMs;
+    while ((await this.send('read')) !== undefined && this.now() <= deadline) await setTimeout(500);
   }
 
   /**
@@ -201,14 +266,23 @@ class RequestRecorder {
   async send(f: ClientOperation['f']): Promise<string | undefined> {
     const process = this.#idleProcesses.shift() ?? this.#nextProcess++;
     const number = f === 'add' ? this.#nextValue++ : null;
+    if (f === 'read') this.#nextRead = this.#nextValue + Math.max(10, (this.#nextValue - this.#range.first) / 20);
     const from = this.now();
     const logEvent = (type: JepsenHistoryLine['type'], value: number | readonly number[] | null) =>
-      this.#log({ type, f, value: [0, value], process, time: Math.round(this.now() * 1e6), index: this.#index++ });
+      this.#options.log({
+        type,
+        f,
+        value: [0, value],
+        process,
+        time: Math.round(this.now() * 1e6),
+        index: this.#index++,
+      });
     logEvent('invoke', number);
     const request = { f, from };
     this.#pending.add(request);
-    const { answered, message } = await this.#sendRequest(number ?? undefined);
+    const { answered, message } = await this.#options.sendRequest(number ?? undefined);
     this.#pending.delete(request);
+    if (f === 'read') this.#readsToConfirm = answered ? this.#readsToConfirm - 1 : minSteadySuccesses;
     // Jepsen expects a process to stop after an indeterminate request.
     if (answered) this.#idleProcesses.push(process);
     const { first, end } = this.#range;
@@ -221,24 +295,4 @@ class RequestRecorder {
     this.operations.push({ f, numbers, from, to: this.now(), answered, ...response });
     return answered ? undefined : message;
   }
-}
-
-/** A handle to the user's running client programs. */
-export interface RunningClients {
-  /** The start time, in epoch milliseconds. Request times are relative to it. */
-  readonly began: number;
-  /** All requests so far, sorted by end time. */
-  readonly operations: readonly ClientOperation[];
-  /** Returns `operations`, plus the requests in progress that a later one has overtaken, as if they had failed. */
-  readonly listWithOverdue: () => readonly ClientOperation[];
-  /**
-   * Retries a read until it succeeds or times out.
-   * @returns all requests, ending with that read
-   * @throws InterruptedError
-   */
-  readonly readAll: () => Promise<readonly ClientOperation[]>;
-  /** Stops the clients. `readAll` still works afterwards. */
-  readonly halt: () => Promise<void>;
-  /** Returns a one-sentence summary of all requests. */
-  readonly summary: () => string;
 }

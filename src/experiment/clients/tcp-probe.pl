@@ -1,7 +1,7 @@
 #!/usr/bin/perl
 # Usage: tcp-probe.pl ADDRESS:PORT...
 # Connects to each endpoint ten times a second, without waiting for earlier attempts, until stdin closes. Prints
-# `START END ok` or `START END failed` for each attempt, in milliseconds since the program started.
+# `ENDPOINT START END ok|failed` for each attempt, in milliseconds since the program started.
 use strict;
 use warnings;
 use IO::Handle;
@@ -23,19 +23,21 @@ sub now {
 
 my $input = IO::Select->new(\*STDIN);
 my $connecting = IO::Select->new;
-my %start_times;
+my (%endpoints, %start_times);
 
 sub finish {
   my ($socket, $is_connected) = @_;
-  printf "%d %d %s\n", delete $start_times{$socket}, now(), $is_connected ? "ok" : "failed";
+  printf "%s %d %d %s\n", delete $endpoints{$socket}, delete $start_times{$socket}, now(), $is_connected ? "ok" : "failed";
   $connecting->remove($socket);
   close $socket;
 }
 
 sub start {
-  my ($address, $port) = split /:/, shift;
+  my ($endpoint) = @_;
+  my ($address, $port) = split /:/, $endpoint;
   socket my $socket, PF_INET, SOCK_STREAM, 0 or die "cannot create a socket: $!\n";
   $socket->blocking(0);
+  $endpoints{$socket} = $endpoint;
   $start_times{$socket} = now();
   $connecting->add($socket);
   my $is_connected = connect $socket, sockaddr_in($port, inet_aton($address));

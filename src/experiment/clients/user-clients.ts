@@ -1,10 +1,6 @@
-import { appendFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { pluralize, formatElapsed } from '../../util/text.ts';
 import { redactSecrets } from '../../util/redact-secrets.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
-import { writeTrackedFile } from '../report/manifest.ts';
-import { getLongestOutageMs } from '../verdict/outages.ts';
 import { runUserProgram } from '../programs/run-program.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import type { ClientConfig } from './client-options.ts';
@@ -16,23 +12,21 @@ import {
   startClients,
 } from './start-clients.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { maskSecretsInData } from '../../model/secrets.ts';
 
 const requestTimeoutMs = 10_000;
 
 /**
  * Starts the user's programs as clients.
- * @param historyPath - the file that their requests are logged to
+ * @param log - receives the start and the end of each request
  * @throws LabError if the first write or read fails
  * @throws InterruptedError
  */
-export async function startUserClients(
+export function startUserClients(
   { write, read, maxDowntime }: ClientConfig,
   { env, wrap }: TestEnvironment,
-  historyPath: string,
+  log: (line: JepsenHistoryLine) => void,
   signal?: AbortSignal,
 ): Promise<RunningClients> {
-  writeTrackedFile(historyPath, '');
   // Clear LAB_CALLS so that the report does not list the clients' ssh calls as test activity.
   const clientEnv = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
   const sendRequest: ClientRequestSender = async (number) => {
@@ -46,28 +40,10 @@ export async function startUserClients(
     const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
     return { answered: false, message: redactSecrets(error ?? failure) };
   };
-  const began = Date.now();
-  const log = (line: JepsenHistoryLine) => appendFileSync(historyPath, `${JSON.stringify(maskSecretsInData(line))}\n`);
-  const clients = await startClients(sendRequest, log, write !== undefined).catch((error: unknown) => {
+  const options = { sendRequest, log, hasWriter: write !== undefined, maxDowntimeMs: maxDowntime, signal };
+  return startClients(options).catch((error: unknown) => {
     if (!(error instanceof FirstRequestFailedError)) throw error;
     const program = error.f === 'add' && write ? write : read;
     throw new FirstRequestFailedError(`${relative('', program)}: ${error.message}`, error.f);
   });
-  const { operations, listWithOverdue, halt } = clients;
-  return {
-    began,
-    operations,
-    listWithOverdue,
-    readAll: () => clients.read(maxDowntime),
-    halt,
-    summary() {
-      const requests = operations.filter(({ f }) => f === (write === undefined ? 'read' : 'add'));
-      const unanswered = requests.filter(({ answered }) => !answered).length;
-      const longestOutage = formatElapsed(getLongestOutageMs(operations));
-      return (
-        `${pluralize(requests.length, write === undefined ? 'request' : 'write')}, ${unanswered} unanswered; ` +
-        `the longest outage was ${longestOutage}`
-      );
-    },
-  };
 }

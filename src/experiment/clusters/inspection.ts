@@ -9,6 +9,7 @@ import type {
   ResourceExpectation,
   FailoverSettings,
 } from '../history/cluster-state.ts';
+import type { Violation } from '../history/violation.ts';
 
 /** A shell script to run on a node, paired with the script that undoes it. */
 export type UndoableScript = readonly [begin: string, end: string];
@@ -162,7 +163,9 @@ export interface CandidateFix {
 /** An expectation that the cluster's scheduler would violate after a failure. */
 export interface PredictedViolation {
   readonly resource: string;
-  readonly message: string;
+  /** For example, `molly fails`. */
+  readonly failure: string;
+  readonly violation: Violation;
   /** The settings that lead to it. */
   readonly causes: readonly string[];
   readonly fix?: CandidateFix;

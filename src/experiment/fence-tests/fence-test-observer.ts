@@ -6,9 +6,9 @@ import type { Guest } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import { truncateCommand, readIfReachable } from '../../model/errors.ts';
 import type { Host, HostName, CommandResult } from '../../model/host.ts';
-import type { FenceTestBootIds } from '../verdict/checkers/fenced-guests.ts';
 import { AnomalyError } from '../run/experiment.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
+import type { BootIds } from '../verdict/checkers/reboots.ts';
 
 /** How long the cluster has to react. This is generous enough for slow machines. */
 export const clusterReactionTimeoutMs = 900_000;
@@ -18,7 +18,7 @@ export const describeCommandExit = ({ code, stderr, stdout }: CommandResult): st
   [`exited with code ${code}`, (stderr || stdout).trim()].filter(Boolean).join(': ');
 
 /** Inspects the guests directly during a fence test and records what happens to them after the fault. */
-export class FenceTestObserver implements FenceTestBootIds {
+export class FenceTestObserver {
   readonly lab: NodesOnlyLab;
   /** Replaced by each engine run, which has its own connections. */
   host: (name: HostName) => Host;
@@ -26,8 +26,8 @@ export class FenceTestObserver implements FenceTestBootIds {
   survivor: Guest;
   fencedGuests: readonly string[] = [];
   /** Empty until the fault is about to be injected. */
-  bootsBefore: ReadonlyMap<string, string> = new Map();
-  bootsAfter: ReadonlyMap<string, string> | undefined;
+  bootsBefore: BootIds = new Map();
+  bootsAfter: BootIds | undefined;
   /** The cluster's fencing history before the fault. */
   fencedBefore: Readonly<Record<string, string>> = {};
   /** The value that the guests write to the shared disk. It is unique to this test. */
@@ -116,7 +116,7 @@ export class FenceTestObserver implements FenceTestBootIds {
   }
 
   /** Reads the boot IDs, keyed by guest name. */
-  async readBootIds(): Promise<ReadonlyMap<string, string>> {
+  async readBootIds(): Promise<BootIds> {
     const entries = this.lab.guests.map(async (guest) => [guest.name, await this.#readBootId(guest)] as const);
     return new Map(await Promise.all(entries));
   }

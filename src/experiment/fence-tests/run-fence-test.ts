@@ -19,7 +19,6 @@ import {
   type Verification,
 } from '../../model/step.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
-import { createFencedGuestsChecker } from '../verdict/checkers/fenced-guests.ts';
 import { AnomalyError, type ExperimentRunner } from '../run/experiment.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
@@ -31,6 +30,8 @@ import { createDoctorReaders } from '../../context/diagnosis.ts';
 import { isClusterBuiltManually, readLabWithActualNodes } from '../../drivers/manual-cluster.ts';
 import type { Lab } from '../../config/lab.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
+import { checkReboots } from '../verdict/checkers/reboots.ts';
+import { describeViolation } from '../report/wording/violations.ts';
 
 /** The result of a live fence test. `lab fence-test --json` prints it, so do not rename its keys. */
 export interface FenceTestSummary {
@@ -128,14 +129,13 @@ export async function runFenceExperiment(
   const { name, message, victim } = scenario;
   const at = new Date().toISOString();
   const successes: string[] = [];
-  const { violations, report } = await runExperiment(createTestbed(context), {
+  const { failures, report } = await runExperiment(createTestbed(context), {
     name,
     command: rerunCommand,
     interruptHint: 'a guest may have left the cluster; to make it rejoin, run: lab up',
-    checkers: [createFencedGuestsChecker(observer)],
     scenario: (runner) => injectAndRecover(context, observer, scenario, runner, successes),
   });
-  const passed = violations.length === 0;
+  const passed = failures.length === 0;
   const { fenced, ...measured } = observer.measured;
   return {
     lab: observer.lab.name,
@@ -145,7 +145,7 @@ export async function runFenceExperiment(
     passed,
     victim: victim?.name,
     fenced: fenced === undefined ? undefined : String(fenced),
-    verdict: [...successes, ...(passed ? [describeRecovery(observer)] : violations)].join('; '),
+    verdict: [...successes, ...(passed ? [describeRecovery(observer)] : failures)].join('; '),
     measured,
     transcript: observer.transcript,
     path: resolve(join(dirname(report), 'data.json')),
@@ -187,6 +187,10 @@ async function injectAndRecover(
     () => confirmRejoined(observer, scenario),
     (work) => runRecovery(context.session, observer, scenario, isFencingMissing ? undefined : work),
   );
+  const { bootsBefore, bootsAfter, fencedGuests } = observer;
+  // Without boot IDs, the guests did not rejoin, and the test fails anyway.
+  for (const violation of bootsAfter ? checkReboots(bootsBefore, bootsAfter, fencedGuests) : [])
+    runner.addFailure(`fencing: ${describeViolation(violation)}`);
   if (faultError) throw faultError;
   if (recoveryError instanceof AnomalyError) throw recoveryError;
   if (recoveryError) throw new LabError(`not all guests rejoined the cluster: ${recoveryError.message}`);
@@ -281,7 +285,7 @@ function verifyWith(observer: FenceTestObserver, id: string, title: string, work
 const rejoinTimeoutMs = 180_000;
 
 /**
- * Checks that all guests are back in the cluster and reads their boot IDs for `createFencedGuestsChecker`.
+ * Checks that all guests are back in the cluster and reads their boot IDs for `checkReboots`.
  * @throws AnomalyError
  */
 async function confirmRejoined(observer: FenceTestObserver, { isManualCluster }: FenceScenario): Promise<string> {

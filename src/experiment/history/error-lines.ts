@@ -1,3 +1,5 @@
+import { stripNumbers } from '../../util/text.ts';
+
 /** Matches informational lines, and the exit reason, which is already part of the result. */
 const ignoredPattern = /^(INFO|DEBUG):|^ocf-exit-reason:/;
 /** Matches the generic messages that systemd logs for every failed unit. */
@@ -27,14 +29,21 @@ const fatalPattern = /\b(fatal|alert|emerg|panic|crit(ical)?)\b/i;
 /** Matches lines that are not errors but may explain why a program is not behaving as configured. */
 const warningPattern = /warn|ignor|not allowed|not able|mismatch|violation|unknown|unexpected|disabl|because/i;
 
-/** Returns the last line that occurs at least three times, ignoring differences in numbers. */
+/** A line counts as repeated once it has occurred this often, ignoring differences in numbers. */
+const minRepeats = 3;
+
 function findLastRepeated(lines: readonly string[]): string | undefined {
-  const shapes = lines.map((line) => line.replace(/\d+/g, ''));
-  return lines.findLast((_, n) => shapes.filter((shape) => shape === shapes[n]).length >= 3);
+  const shapes = lines.map(stripNumbers);
+  return lines.findLast((_, n) => shapes.filter((shape) => shape === shapes[n]).length >= minRepeats);
 }
 
-/** In characters. */
-const maxLineLength = 300;
+/** Returns the errors that a log repeats, the most frequent first. `line` is the last occurrence. */
+export function listRepeatedErrors(lines: readonly string[]): readonly { line: string; count: number }[] {
+  const errors = new Map<string, { line: string; count: number }>();
+  for (const line of lines.filter((text) => errorPattern.test(text) && !systemdBoilerplate.test(text)))
+    errors.set(stripNumbers(line), { line, count: (errors.get(stripNumbers(line))?.count ?? 0) + 1 });
+  return [...errors.values()].filter(({ count }) => count >= minRepeats).sort((a, b) => b.count - a.count);
+}
 
 /**
  * Returns the line of a unit's journal that is most likely to explain why the unit is not working. If the process
@@ -64,6 +73,5 @@ export function findJournalErrorLine(journal: string): string | undefined {
   const causeIfExited = fatals[0] ?? lastOutput;
   const cause = exitIndex < 0 ? causeIfRunning : causeIfExited;
   const chosen = cause ?? errors[0] ?? suspects[0];
-  const line = chosen?.trim().replace(/\s+/g, ' ');
-  return line && line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line;
+  return chosen?.trim().replace(/\s+/g, ' ');
 }

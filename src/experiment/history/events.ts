@@ -2,8 +2,7 @@ import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { parseAgentActions, type AgentAction, type AgentActionLogEntry } from './actions.ts';
 import type { ReportLogEntry } from './log-entry.ts';
 import { findAgentErrorLines } from './error-lines.ts';
-import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
-import { maskSecrets } from '../../model/secrets.ts';
+import { sanitizeForDisplay, redactSecrets } from '../../util/redact-secrets.ts';
 
 /**
  * `running` means up but not in a cluster. `lost` means that the other nodes have lost contact and will fence it.
@@ -24,7 +23,7 @@ export interface ClusterEvent {
 }
 
 /** Maps each transitional resource state (`ClusterEvent.state`) to the agent action in progress. */
-export const actionsByState: Readonly<Record<string, string>> = {
+const actionsByState: Readonly<Record<string, string>> = {
   starting: 'start',
   stopping: 'stop',
   promoting: 'promote',
@@ -83,6 +82,25 @@ export const listLoggedEvents = (
   log.flatMap(({ at, from, text }) => {
     const event = parseEvent?.(text, from);
     return event ? { at, guest: event.guest, resource: event.resource, state: event.state } : [];
+  });
+
+/** A start, stop, promote or demote action. */
+export interface LoggedAction {
+  readonly action: string;
+  readonly guest: string;
+  readonly resource: string;
+  readonly from: number;
+  /** Undefined if the log has no result. */
+  readonly to?: number;
+}
+
+/** Pairs each action that the cluster began with its result. */
+export const listLoggedActions = (events: readonly LoggedClusterEvent[]): readonly LoggedAction[] =>
+  events.flatMap(({ at, guest, resource = '', state }, n) => {
+    const action = actionsByState[state];
+    if (action === undefined) return [];
+    const result = events.slice(n + 1).find((event) => event.guest === guest && event.resource === resource);
+    return { action, guest, resource, from: at, to: result?.at };
   });
 
 /** A guest cannot log its own power loss, and its peers notice it only seconds later. */
@@ -184,10 +202,10 @@ export function describeClusterEvent({ guest, resource, state, failure }: Cluste
 
 /** Returns the suffix `; the agent printed "…"` for a failure message, or '' if there is no relevant output. */
 export function describeAgentOutput(output: string, result?: string): string {
-  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(maskSecrets(line))}"`);
+  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(redactSecrets(line))}"`);
   return quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
 }
 
-/** Shortens a long line in the middle, because programs tend to put the reason at the end. */
+/** Shortens a line in the middle, as programs put the reason last. Redact it first: half a secret is not recognised. */
 const elideMiddle = (line: string) =>
   line.length > maxQuoteLength ? `${line.slice(0, maxQuoteLength / 2 - 1)}…${line.slice(-maxQuoteLength / 2)}` : line;

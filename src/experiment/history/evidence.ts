@@ -27,8 +27,25 @@ export type FailureEvidence =
   | { readonly type: 'wrapper-unit'; readonly unit: string; readonly parts: readonly string[] }
   /** A line from the failing server's log. `file` is omitted for the journal. */
   | { readonly type: 'log'; readonly node: string; readonly file?: string; readonly line: string }
+  /**
+   * An error that a server logged `count` times. `isOngoing` is set if it went on after the cluster had recovered, so
+   * it is no consequence of the fault.
+   */
+  | {
+      readonly type: 'repeated-error';
+      readonly node: string;
+      readonly line: string;
+      readonly count: number;
+      readonly isOngoing: boolean;
+    }
   /** A source of evidence could not be read. */
   | { readonly type: 'unavailable'; readonly source: string; readonly reason: string };
 
 /** Evidence, keyed by the category of the violations that it explains. */
 export type EvidenceByCategory = Partial<Readonly<Record<ViolationCategory, readonly FailureEvidence[]>>>;
+
+/** Checks whether evidence can show why something failed, rather than something that is merely unusual. */
+export const isConclusive = (evidence: FailureEvidence): boolean =>
+  evidence.type === 'repeated-error'
+    ? evidence.isOngoing
+    : evidence.type !== 'files' && evidence.type !== 'unavailable';

@@ -1,7 +1,7 @@
 import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
 import type { EvidenceByCategory } from './evidence.ts';
 import type { ResourceActivity, ReportedClusterState, ResourceExpectation } from './cluster-state.ts';
-import type { ClientHistory, ProbeHistory } from './requests.ts';
+import type { RecordedRequests } from './requests.ts';
 
 /*
  * The observations recorded around one fault. They are plain data, so reports can store them as JSON and tests can
@@ -153,7 +153,8 @@ export interface FailoverRule {
   readonly fencingCandidates?: readonly string[];
 }
 
-export interface FaultHistory {
+/** Everything observed around one fault. For `lab test`, which injects no fault itself, it has no periods. */
+export interface FaultHistory extends RecordedRequests {
   /**
    * Whether the cluster uses fencing. If so, a paused guest still holds its resources, and `lab` starts the stack.
    */
@@ -169,8 +170,6 @@ export interface FaultHistory {
   readonly periods: readonly ObservationPeriod[];
   /** Why the fault could not be injected, if so. */
   readonly injectionError?: string;
-  readonly clients?: ClientHistory;
-  readonly probe?: ProbeHistory;
   /** Set if the fault only served to move the service to the guest that the scenario targets. */
   readonly isPreparation?: true;
 }

@@ -1,5 +1,5 @@
 import { wasFencedSince } from '../../drivers/clusters/view.ts';
-import type { ClusterSample, FaultHistory, GuestSample } from './fault-history.ts';
+import type { ClusterSample, FaultHistory, GuestSample, ObservationPeriod } from './fault-history.ts';
 
 /* Queries on recorded samples. This file does no I/O. */
 
@@ -9,6 +9,17 @@ const filterGuests = ({ guests }: ClusterSample, predicate: (guest: GuestSample,
 /** Returns the guests where a resource was observed to be fully active. */
 export const listGuestsHoldingResource = (sample: ClusterSample, id: string): readonly string[] =>
   filterGuests(sample, ({ resources }) => resources[id]?.is === 'active');
+
+/** Returns the period in which the fault was active. */
+export const getFaultPeriod = ({ periods }: FaultHistory): ObservationPeriod | undefined =>
+  periods.find(({ after }) => after === 'fault');
+
+/** Returns when the fault was cleared, in epoch milliseconds, or Infinity if it has not been. */
+export const getClearedAt = ({ periods }: FaultHistory): number =>
+  periods.find(({ after }) => after === 'end')?.at ?? Infinity;
+
+/** Checks whether a history ends with its fault still active. */
+export const isFaultActive = ({ periods }: FaultHistory): boolean => periods.at(-1)?.after === 'fault';
 
 /** Returns the last sample before the fault. */
 export const getSampleBeforeFault = ({ periods }: FaultHistory): ClusterSample | undefined =>

@@ -21,11 +21,23 @@ interface ClientError {
   error?: string;
 }
 
-/** `failed` of the `requests` in a period of `ms` failed, and the others succeeded. */
-interface PartialOutage extends ClientError {
+/** An outage of `ms`. `stream` names its `RequestStream` if there are several. */
+interface StreamOutage extends ClientError {
+  ms: number;
+  stream?: string;
+}
+
+/** An outage in which `failed` of the `requests` failed, and the others succeeded. */
+interface PartialOutage extends StreamOutage {
   requests: number;
   failed: number;
-  ms: number;
+}
+
+/** `count` writes that one node or instance acknowledged, and that a read from another did not return. */
+export interface WriteLoss {
+  readonly count: number;
+  readonly acknowledgedBy: string;
+  readonly missingFrom?: string;
 }
 
 /** The data that each type of violation carries. Durations are in milliseconds. */
@@ -55,17 +67,14 @@ interface ViolationFields {
   /** The cluster never settles. */
   unstable: object;
   /** `count` writes are missing from the final read. Another `staleCount` were missing only from earlier reads. */
-  'lost-writes': { count: number; staleCount: number; acknowledged: number };
+  'lost-writes': { count: number; staleCount: number; acknowledged: number; losses?: readonly WriteLoss[] };
   'duplicate-writes': { count: number };
   /** The read client kept failing after the cluster had settled. `movedTo` is the guest that took over, if any. */
   'read-failed': ClientError & { movedTo?: string };
-  /** Some requests kept failing after the failover. */
+  /** An outage lasted too long, although some of its requests succeeded. */
   'failing-requests': PartialOutage;
-  /**
-   * The clients went without a response, or without an acknowledged write, for too long. `endpoints` is set if the
-   * probe measured it.
-   */
-  downtime: ClientError & { ms: number; limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
+  /** No request succeeded for too long. `isReadOnly` is set if reads did, and `endpoints` if the probe measured it. */
+  downtime: StreamOutage & { limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
   /** The clients saw several instances acknowledge writes at the same time. */
   'concurrent-writers': { instances: readonly string[] };
   /** A resource agent broke the rule of an agent scenario. `resource` is the primitive. */
@@ -100,7 +109,7 @@ interface ViolationContext {
   readonly hint?: string;
 }
 
-/** A broken rule, as plain data. `render/` turns it into a sentence. */
+/** A broken rule, as plain data. `report/wording/` turns it into a sentence. */
 export type Violation<Type extends ViolationType = ViolationType> = {
   [Name in Type]: ViolationContext & { readonly type: Name } & Readonly<ViolationFields[Name]>;
 }[Type];
@@ -160,3 +169,8 @@ export function sortViolations(violations: readonly Violation[]): readonly Viola
   const typeRank = ({ type }: Violation) => Object.keys(violationCategories).indexOf(type);
   return violations.toSorted((a, b) => phaseRank(a) - phaseRank(b) || typeRank(a) - typeRank(b));
 }
+
+/** The violation types that `cluster.accept` may name. Missing data can never be accepted. */
+export const acceptableViolationTypes = (Object.keys(violationCategories) as ViolationType[]).filter(
+  (type) => !['inconclusive', 'advisory'].includes(violationCategories[type]),
+);

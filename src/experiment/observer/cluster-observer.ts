@@ -1,13 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { getGuestByName } from '../../config/lab.ts';
-import { listGuestNics } from '../../config/networks.ts';
 import type { LabContext } from '../../context/context.ts';
 import { assertNotInterrupted } from '../../context/session.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
 import { quoteArgv } from '../../util/quote.ts';
-import { filterAsync, flatMapAsync } from '../../util/async-arrays.ts';
+import { flatMapAsync } from '../../util/async-arrays.ts';
 import { LabError } from '../../model/errors.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import { type ServiceEndpoint, deriveServiceEndpoints, type GuestNetworkFacts } from './endpoints.ts';
 import { listGuestsHoldingResource } from '../history/samples.ts';
 import { GuestObserver } from './guest-observer.ts';
@@ -22,6 +20,7 @@ import { findBlindSpots, findUnprobedServers, parseWrapperUnit, showWrapperArgv 
 import { findOpenPort, probeEndpoint } from './probe-endpoint.ts';
 import { listeningSocketsArgv, parseListeningSockets } from './sockets.ts';
 import type { ResourceExpectation } from '../history/cluster-state.ts';
+import { readVirtualIps } from './virtual-ips.ts';
 
 /** Samples a cluster's state without evaluating or modifying it. */
 export class ClusterObserver {
@@ -103,14 +102,7 @@ export class ClusterObserver {
       const failure = await this.#probe(endpoint, partialSample);
       if (failure) refusals.push(failure);
     }
-    // Agents may print their passwords.
-    const redact = (_: string, value: unknown) => (typeof value === 'string' ? redactSecrets(value) : value);
-    const fullSample: ClusterSample = {
-      ...partialSample,
-      refusals,
-      overlaps: overlaps.length > 0 ? overlaps : undefined,
-    };
-    return JSON.parse(JSON.stringify(fullSample, redact)) as ClusterSample;
+    return { ...partialSample, refusals, overlaps: overlaps.length > 0 ? overlaps : undefined };
   }
 
   /**
@@ -204,32 +196,21 @@ export class ClusterObserver {
   }
 
   async #readFacts(shell: DedicatedShell, sample: ClusterSample, units: readonly string[]): Promise<GuestNetworkFacts> {
-    const { lab, hosts } = this.#context;
     const guest = shell.name;
     const results = await shell.run([
-      'ip -o -4 address show scope global',
       quoteArgv(listeningSocketsArgv),
       ...units.map((unit) => quoteArgv(showWrapperArgv(unit))),
     ]);
     const failed = results.find(({ code }) => code !== 0);
-    if (failed) throw new LabError(`cannot list addresses and ports on ${guest}: ${failed.stderr.trim()}`);
-    const [ipOutput = '', listening = '', ...unitProperties] = results.map(({ stdout }) => stdout);
-    const assigned = listGuestNics(lab, getGuestByName(lab, guest)).map(({ address }) => address);
-    const extra = [...ipOutput.matchAll(/ inet ([\d.]+)/g)].flatMap(([, item = '']) =>
-      assigned.includes(item) ? [] : item,
-    );
-    // A connection through a router would leave the lab.
-    const isOnLink = async (address: string) => {
-      const { code, stdout } = await hosts.host(this.#host.name).read(['ip', 'route', 'get', address]);
-      return code === 0 && !stdout.includes(' via ');
-    };
+    if (failed) throw new LabError(`cannot list the ports on ${guest}: ${failed.stderr.trim()}`);
+    const [listening = '', ...unitProperties] = results.map(({ stdout }) => stdout);
     const active = Object.keys(sample.reported.active).filter((id) =>
       listGuestsHoldingResource(sample, id).includes(guest),
     );
     return {
       guest,
       active,
-      addresses: await filterAsync(extra, isOnLink),
+      addresses: await readVirtualIps(this.#context, guest),
       sockets: parseListeningSockets(listening),
       wrappers: units.flatMap((unit, index) => parseWrapperUnit(unit, unitProperties[index] ?? '') ?? []),
     };

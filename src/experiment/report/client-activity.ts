@@ -1,20 +1,19 @@
 import { pluralize, formatElapsed } from '../../util/text.ts';
-import { shiftSpans } from '../../util/time-span.ts';
+import { shiftSpans, getDurationMs } from '../../util/time-span.ts';
 import type { ClientActivity, ClientIncident } from './data.ts';
-import type { RunningClients } from '../clients/start-clients.ts';
 import { findDuplicateValues } from '../verdict/checkers/duplicate-writes.ts';
 import { type LostWrite, findLostWrites } from '../verdict/checkers/lost-writes.ts';
-import { findActiveInstanceOverlaps } from '../verdict/checkers/single-active.ts';
 import { listOutages } from '../verdict/outages.ts';
-import type { ClientOperation } from '../history/requests.ts';
+import { findActiveInstanceOverlaps } from '../verdict/checkers/concurrent-writers.ts';
+import { type ClientHistory, listRequestStreams, type RequestStream } from '../history/requests.ts';
 
-/** The report only highlights response gaps longer than this. */
+/** The report only highlights outages longer than this. */
 const outageThresholdMs = 2000;
 
 /** Merges all client runs, with times in milliseconds since `began`. Returns undefined if there are no runs. */
-export function mergeClientActivity(runs: readonly RunningClients[], began: number): ClientActivity | undefined {
+export function mergeClientActivity(runs: readonly ClientHistory[], began: number): ClientActivity | undefined {
   if (runs.length === 0) return undefined;
-  const activities = runs.map((run) => ({ ...buildClientActivity(run.operations), offsetMs: run.began - began }));
+  const activities = runs.map((run) => ({ ...buildClientActivity(run), offsetMs: run.began - began }));
   return {
     requests: activities.flatMap(({ requests, offsetMs }) => shiftSpans(requests, offsetMs)),
     troubles: activities.flatMap(({ troubles, offsetMs }) => shiftSpans(troubles, offsetMs)),
@@ -22,8 +21,9 @@ export function mergeClientActivity(runs: readonly RunningClients[], began: numb
 }
 
 /** Converts client operations to the requests and incidents shown in the report. */
-export function buildClientActivity(operations: readonly ClientOperation[]): ClientActivity {
-  const lost = findLostWrites(operations);
+export function buildClientActivity(clients: ClientHistory): ClientActivity {
+  const { operations } = clients;
+  const lost = findLostWrites(clients);
   const badWrites = new Map<number | undefined, 'lost' | 'twice'>([
     ...findDuplicateValues(operations).map((number) => [number, 'twice'] as const),
     ...lost.map(({ number }) => [number, 'lost'] as const),
@@ -40,9 +40,7 @@ export function buildClientActivity(operations: readonly ClientOperation[]): Cli
   return {
     requests,
     troubles: [
-      ...listOutages(operations)
-        .filter(({ from, to }) => to - from > outageThresholdMs)
-        .map((span) => ({ ...span, message: `no answer for ${formatElapsed(span.to - span.from)}` })),
+      ...listRequestStreams({ clients: { ...clients, began: 0 } }).flatMap(listOutageIncidents),
       ...findActiveInstanceOverlaps(operations).map(({ from, to, names }) => ({
         from,
         to,
@@ -51,6 +49,15 @@ export function buildClientActivity(operations: readonly ClientOperation[]): Cli
       ...groupLostWrites(lost),
     ],
   };
+}
+
+function listOutageIncidents(stream: RequestStream): readonly ClientIncident[] {
+  return listOutages(stream)
+    .filter((outage) => getDurationMs(outage) > outageThresholdMs)
+    .map(({ from, to, gaps }) => {
+      const problem = gaps.length > 1 ? `some ${stream.name} failed` : `no answer to ${stream.name}`;
+      return { from, to, message: `${problem} for ${formatElapsed(to - from)}` };
+    });
 }
 
 /** Groups lost writes that are at most 2 s apart into a single incident. */

@@ -89,11 +89,9 @@ export interface ReportData {
 }
 
 /** The experiment runner's contribution to a report. */
-export interface ExperimentReportInput extends Pick<
-  ReportData,
-  'passed' | 'isLive' | 'wrong' | 'seed' | 'clients' | 'notes'
-> {
+export interface ExperimentReportInput extends Pick<ReportData, 'passed' | 'isLive' | 'seed' | 'clients' | 'notes'> {
   readonly command?: string;
+  readonly failures: readonly string[];
   /** What the scenario did or printed. */
   readonly output: readonly TestOutputLine[];
   /** The agent actions that lab invoked directly. Times are in epoch milliseconds, as in `judged`. */
@@ -116,7 +114,7 @@ interface RecordedData extends Pick<ReportData, 'name' | 'guests' | 'versions' |
 
 /** Combines the runner's and the recorder's data into the contents of `data.json`. */
 export function buildReportData(
-  { output, command = '', wrong, actions = [], judged = [], notes, ...outcome }: ExperimentReportInput,
+  { output, command = '', failures, actions = [], judged = [], notes, ...outcome }: ExperimentReportInput,
   { began, initialView, calls, journals, ...recorded }: RecordedData,
   reader: JournalParsers,
 ): ReportData {
@@ -149,7 +147,7 @@ export function buildReportData(
     notes: notes?.map(sanitizeForDisplay),
     ...recorded,
     command,
-    wrong: wrong.map(sanitizeForDisplay),
+    wrong: failures.map(sanitizeForDisplay),
     ms,
     began: new Date(began).toISOString(),
     lanes: buildTimelineLanes(guests, events, ms).filter((lane) => !isFenceDevice(lane.resource) || hasFailed(lane)),

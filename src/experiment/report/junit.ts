@@ -2,7 +2,7 @@ import { renderXmlElement } from '../../formats/xml.ts';
 import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
 
 /** A test case's measurements. Undefined values are omitted. */
-type JunitProperties = Readonly<Record<string, number | undefined>>;
+export type JunitProperties = Readonly<Record<string, number | string | undefined>>;
 
 export interface JunitTestResult {
   /** The name of the run (runs.ts). */

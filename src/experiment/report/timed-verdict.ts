@@ -4,6 +4,8 @@ import type { OutagePhases } from '../verdict/outage-phases.ts';
 /** A scenario's figures as the report shows them. See `ScenarioResult` for the fields. */
 interface VerdictFigures {
   readonly downtimeMs?: number;
+  readonly stream?: string;
+  readonly totalDowntimeMs?: number;
   readonly phases?: OutagePhases;
   readonly breakdown?: string;
   readonly caveat?: string;
@@ -24,7 +26,7 @@ export interface TimedVerdict {
   /** The ID of the resource under test. The report groups the verdicts by it. */
   readonly service?: string;
   readonly figures?: VerdictFigures;
-  /** When the clients or the probe were running, their outages (longest first), and when only some requests failed. */
+  /** When the clients or the probe were running, their outages (longest first), and when the longest was partial. */
   readonly availability?: Readonly<Record<'measured' | 'outages' | 'partial', readonly TimeSpan[]>>;
   /** The name of the worker cluster's recording, if the scenario ran on a worker. */
   readonly worker?: string;

@@ -4,20 +4,14 @@ import type { RunningClients } from '../clients/start-clients.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { AgentAction } from '../history/actions.ts';
 import type { ReportData, TestOutputLine, TimedVerdict } from '../report/data.ts';
-import type { ClientOperation } from '../history/requests.ts';
 
-/**
- * A scenario that disrupts a cluster, plus the checkers that evaluate the outcome. Every experiment is run by
- * `runExperiment` and produces the same kind of report.
- */
+/** Anything that `runExperiment` records and writes a report about. */
 export interface Experiment {
   /** The report name, as in `lab-report/NAME/report.html`. */
   readonly name: string;
   /** The command line that reruns the experiment. */
   readonly command?: string;
   readonly seed?: number;
-  /** The user's programs that write and read during the scenario. */
-  readonly clients?: ClientConfig;
   /**
    * Exercises the cluster.
    * @throws LabError if the cluster does not react as expected, which fails the experiment
@@ -27,11 +21,13 @@ export interface Experiment {
   readonly parent?: Pick<ExperimentRunner, 'addTimeline'>;
   /** Explains what an interrupted scenario may leave behind and how to repair it. */
   readonly interruptHint?: string;
-  /** Undefined for a record-only experiment, which neither passes nor fails. */
-  readonly checkers?: readonly HistoryChecker[];
+  /** Receives each line that the scenario logs, and its time in milliseconds since the experiment started. */
+  readonly onLine?: (text: string, ms: number) => void;
+  /** Set if the experiment neither passes nor fails. */
+  readonly isRecordOnly?: true;
 }
 
-/** The interface through which a scenario logs its activity, starts clients and runs checkers. */
+/** The interface through which a scenario logs its activity, starts clients and reports its verdicts. */
 export interface ExperimentRunner {
   /** When the recording started, in epoch milliseconds. */
   readonly began: number;
@@ -63,26 +59,16 @@ export interface ExperimentRunner {
    * @param isLive - whether the page should reload automatically
    */
   readonly writeReport: (isLive?: true) => void;
+  /** Fails the experiment without ending it. */
+  readonly addFailure: (message: string) => void;
+  /** Reports a finding that does not fail the experiment. */
+  readonly addWarning: (message: string) => void;
   /**
-   * Runs the checkers immediately, for example before the cluster is repaired.
-   * @returns the first violation
-   */
-  readonly runCheckers: () => Promise<string | undefined>;
-  /** Returns whether a checker has found a violation. */
-  readonly hasFailed: () => boolean;
-  /**
-   * Starts clients for part of the scenario. The caller must check their history and stop them.
+   * Starts clients, whose requests appear in the report. They run until they are stopped or the scenario ends.
    * @throws LabError if their first request fails
    */
   readonly startClients: (choices: ClientConfig) => Promise<RunningClients>;
 }
-
-/**
- * Checks an invariant that must hold in any scenario. It runs after the scenario, even if the scenario failed.
- * @param operations - all client requests so far, ending with a read
- * @returns one message per violation
- */
-export type HistoryChecker = (operations: readonly ClientOperation[]) => readonly string[];
 
 /** The cluster or the service running on it did not react as expected. */
 export class AnomalyError extends LabError {
@@ -95,14 +81,15 @@ export class AnomalyError extends LabError {
 
 /** The outcome of `runExperiment`. */
 export interface ExperimentResult {
-  /** One message per violation. Empty if the experiment passed. */
-  readonly violations: readonly string[];
+  /** One message per failure, starting with `error`. Empty if the experiment passed. */
+  readonly failures: readonly string[];
+  readonly warnings: readonly string[];
+  /** The error that ended the scenario, if any. */
+  readonly error?: string;
   /** The lines that the scenario logged. For `lab test`, these are the test's stdout and stderr. */
   readonly output: readonly TestOutputLine[];
   /** One message per resource action that failed during the experiment. */
   readonly failedActions: readonly string[];
-  /** A one-sentence summary of the client requests. Undefined if there were no clients. */
-  readonly clientSummary?: string;
   /** The duration, excluding the time spent writing the report. */
   readonly ms: number;
   /** The path of report.html. */

@@ -21,7 +21,7 @@ import { checkPeriod, checkRequests } from '../verdict/checkers/all.ts';
 import { checkSplitBrain, findSplitBrains } from '../verdict/checkers/split-brain.ts';
 import { listPrimariesToRejoin } from '../verdict/rejoin.ts';
 import { rejoinFormerPrimaries } from './rejoin.ts';
-import { listGuestsByPowerState } from '../history/samples.ts';
+import { listGuestsByPowerState, isFaultActive } from '../history/samples.ts';
 import type {
   FailedAction,
   RecoveryAction,
@@ -33,7 +33,9 @@ import type {
 } from '../history/fault-history.ts';
 import { getObserverTimeoutScale } from '../observer/dedicated-shell.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
-import type { ClientHistory, ProbeHistory } from '../history/requests.ts';
+import type { RequestSource } from '../clients/request-source.ts';
+import { collectRequests } from './measurement.ts';
+import { redactSecretsInData } from '../../util/redact-secrets.ts';
 
 /** The long interval applies while the cluster is idle. */
 const sampleIntervalMs = { short: 300, long: 750 };
@@ -51,9 +53,12 @@ const minStartPollMs = 150;
 
 type Logs = Pick<ExperimentRunner, 'events' | 'logRepair'>;
 
-/** Records the history of a fault. After each action, samples the cluster until it settles or is stuck. */
+/**
+ * Records the history of a fault. After each action, samples the cluster until it settles or is stuck. Secrets are
+ * redacted here, as text enters the history, so neither the observer nor the wording has to.
+ */
 export class HistoryRecorder {
-  history: FaultHistory;
+  #history: FaultHistory;
   readonly #tested: ClusterUnderTest;
   readonly #resources: readonly TopLevelResource[];
   readonly #runner: Logs | undefined;
@@ -68,10 +73,14 @@ export class HistoryRecorder {
     const expectations = resources.map((resource) => tested.getExpectation(resource));
     const canRejoin = tested.context.lab.cluster.rejoin?.length ? true : undefined;
     const hasVirtualIp = tested.observer.addresses.length > 0 || undefined;
-    this.history = { fences: tested.inspection.fences, hasVirtualIp, canRejoin, expectations, periods: [] };
+    this.#history = { fences: tested.inspection.fences, hasVirtualIp, canRejoin, expectations, periods: [] };
     this.#tested = tested;
     this.#resources = resources;
     this.#runner = runner;
+  }
+
+  get history(): FaultHistory {
+    return this.#history;
   }
 
   get #lastPeriod(): ObservationPeriod {
@@ -124,7 +133,7 @@ export class HistoryRecorder {
     rule: FailoverRule,
     limits: Partial<PeriodTimeouts>,
   ): Promise<PeriodProgress> {
-    this.history = { ...this.history, rule };
+    this.recordFault({ rule });
     return this.#observe({ after: 'fault', message, at }, limits);
   }
 
@@ -142,15 +151,26 @@ export class HistoryRecorder {
     return hasConverged(this.history);
   }
 
-  /** Records the requests of the user's clients, which end with a read. */
-  recordClients(clients: ClientHistory): void {
-    this.history = { ...this.history, clients };
-    const hasReadFailed = !clients.operations.findLast(({ f }) => f === 'read')?.answered;
-    this.#updateLastPeriod((period) => ({ ...period, hasReadFailed }));
+  /**
+   * Records the requests of the clients or the probe, once there are enough to judge the current period.
+   * @throws InterruptedError
+   */
+  async recordRequests(source: RequestSource | undefined): Promise<void> {
+    if (!source) return;
+    const describeWait = () => 'waiting for requests to succeed steadily';
+    const requests = await awaitWithProgress(
+      this.#tested.context.session,
+      describeWait,
+      collectRequests(source, this.history),
+    );
+    this.#history = { ...this.#history, ...requests };
+    const { operations } = requests.clients ?? {};
+    if (operations) this.#updateLastPeriod({ hasReadFailed: !operations.findLast(({ f }) => f === 'read')?.answered });
   }
 
-  recordProbe(probe: ProbeHistory): void {
-    this.history = { ...this.history, probe };
+  /** Records the rule for a fault, or why the fault could not be injected. */
+  recordFault(fields: Pick<FaultHistory, 'rule' | 'injectionError'>): void {
+    this.#history = { ...this.#history, ...redactSecretsInData(fields) };
   }
 
   /**
@@ -162,7 +182,7 @@ export class HistoryRecorder {
     const violations = [...checkPeriod(history, this.#lastPeriod), ...checkRequests(history)];
     if (violations.length === 0) return;
     const evidence = await collectViolationEvidence(this.#tested, history, this.lastSample, violations);
-    this.#updateLastPeriod((period) => ({ ...period, evidence }));
+    this.#updateLastPeriod({ evidence });
   }
 
   #recover(action: RecoveryAction, limits: Partial<PeriodTimeouts>): Promise<PeriodProgress> {
@@ -232,13 +252,8 @@ export class HistoryRecorder {
         /^(nothing|fault)$/.test(action.after) ? 0 : inspection.stabilityWindowMs,
       ),
     };
-    this.history = {
-      ...this.history,
-      periods: [
-        ...this.history.periods,
-        { ...action, limits, samples: this.#splitBrainSamples.splice(0), failures: [] },
-      ],
-    };
+    const period = { ...action, limits, samples: this.#splitBrainSamples.splice(0), failures: [] };
+    this.#history = { ...this.#history, periods: [...this.#history.periods, redactSecretsInData(period)] };
     const what =
       action.message === ''
         ? 'waiting for the cluster to become healthy'
@@ -252,10 +267,8 @@ export class HistoryRecorder {
     let probedSince: number | undefined;
     for (;;) {
       const rawSample = await observer.sample(this.#resources, probedSince);
-      const isInFault = this.history.periods.at(-1)?.after === 'fault';
-      const sample = isInFault ? rawSample : await observer.addReplicationState(rawSample);
-      const failures = this.#listFailedActions();
-      this.#updateLastPeriod((period) => ({ ...period, samples: [...period.samples, sample], failures }));
+      const sample = isFaultActive(this.history) ? rawSample : await observer.addReplicationState(rawSample);
+      this.#updateLastPeriod({ samples: [sample], failures: this.#listFailedActions() });
       const progress = assessPeriod(this.history, this.#lastPeriod);
       const hasSeenEnough = progress.state !== 'pending';
       // Being ready for a fault is not a final verdict, so skip the fresh probes. Later periods run them.
@@ -289,9 +302,11 @@ export class HistoryRecorder {
     );
   }
 
-  #updateLastPeriod(change: (period: ObservationPeriod) => ObservationPeriod): void {
-    const { periods } = this.history;
-    this.history = { ...this.history, periods: periods.with(-1, change(assertDefined(periods.at(-1), 'a period'))) };
+  /** Sets fields of the current period. Samples are appended. */
+  #updateLastPeriod(fields: Partial<ObservationPeriod>): void {
+    const { samples = [], ...others } = redactSecretsInData(fields);
+    const period = { ...this.#lastPeriod, ...others, samples: [...this.#lastPeriod.samples, ...samples] };
+    this.#history = { ...this.#history, periods: this.#history.periods.with(-1, period) };
   }
 
   /**

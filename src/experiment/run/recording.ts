@@ -42,7 +42,7 @@ export interface Recording {
   /** See `ExperimentRunner.loggedEvents`. */
   readonly loggedEvents: () => readonly LoggedClusterEvent[];
   /** Writes an interim report. */
-  readonly draw: (outcome: ExperimentReportInput) => void;
+  readonly writeReport: (outcome: ExperimentReportInput) => void;
   /**
    * Stops recording and writes the final report. Diagnostic files are collected unless the run is known to have
    * passed.
@@ -87,7 +87,11 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const hasLabFile = session.chosen.file !== undefined;
   const fixed = { name, guests, versions, initialView, began, labFile: hasLabFile ? redactSecrets(lab.source) : '' };
 
-  function draw(outcome: ExperimentReportInput, ms = Date.now() - began, onData?: (data: ReportData) => void): void {
+  function writeReport(
+    outcome: ExperimentReportInput,
+    ms = Date.now() - began,
+    onData?: (data: ReportData) => void,
+  ): void {
     const recorded = { ...fixed, ms, calls: readCallLog(callLogPath), journals: journals() };
     const { workers = [], ...own } = outcome;
     const data = buildReportData(own, recorded, adapter);
@@ -111,14 +115,14 @@ export async function startRecording(context: LabContext, name: string, callLogP
     for (const { host, clusterLog } of logFollowers)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
     for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), redactSecrets(text));
-    draw(outcome, ms, onData);
+    writeReport(outcome, ms, onData);
   }
 
   const isRelevant = createEventLineFilter(adapter);
   const events = () =>
     parseClusterEvents(journals().filter(isRelevant), buildInitialEvents(guests, initialView), adapter);
   const loggedEvents = () => listLoggedEvents(journals().filter(isRelevant), adapter);
-  return { directory, began, draw, end, events, loggedEvents };
+  return { directory, began, writeReport, end, events, loggedEvents };
 }
 
 /** Follows each guest's journal and each host's fencing and fault units. Simulated hosts have no journal. */

@@ -13,7 +13,7 @@ import { getObserverTimeoutScale } from '../observer/dedicated-shell.ts';
 import { buildFailoverRule } from './rule.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import { HistoryRecorder } from './history-recorder.ts';
-import type { ClientHistory, ProbeHistory } from '../history/requests.ts';
+import type { RequestSource } from '../clients/request-source.ts';
 
 /** The arguments to `lab fault`: the fault's name, its target guest or resource, and any others. */
 export type FaultCommandArgs = readonly [name: string, target: string, ...others: string[]];
@@ -32,10 +32,8 @@ export interface FaultTestOptions {
   readonly isRepeat?: boolean;
   /** Returns whether to leave the fault active after this test. Called once the cluster has reacted to it. */
   readonly shouldKeepFault?: (history: FaultHistory) => Promise<boolean> | boolean;
-  /** Has the user's clients read their data, and returns the requests to record. `isFinal` is set after recovery. */
-  readonly readClients: (isFinal: boolean, history: FaultHistory) => Promise<ClientHistory | undefined>;
-  /** Returns the connection attempts to record. Called at the same times as `readClients`. */
-  readonly readProbe?: () => Promise<ProbeHistory | undefined>;
+  /** The clients or the probe, if they can measure the service. They must be running, and the test stops them. */
+  readonly source?: RequestSource;
 }
 
 /**
@@ -58,6 +56,7 @@ export async function runFaultTest(
     return recorder.history;
   } finally {
     saveHistory(runner, recorder.history, assertDefined(options.faults[0], 'a fault'));
+    await options.source?.stop();
   }
 }
 
@@ -99,19 +98,14 @@ async function injectAndObserve(
   const failure = await recorder.watchDuring(injectAll(tested, runner, options));
   if (failure !== undefined) {
     // The rule's ban on fencing still applies.
-    recorder.history = { ...recorder.history, rule };
+    recorder.recordFault({ rule });
     await recorder.clearFaults();
+    await recorder.recordRequests(options.source);
     if (!failure.isUnseen && checkHistory(recorder.history).length === 0)
       throw Object.assign(new IneffectiveFaultError(failure.message), { cause: failure.error });
-    recorder.history = { ...recorder.history, injectionError: failure.message };
+    recorder.recordFault({ injectionError: failure.message });
     return recorder.collectEvidence();
   }
-  const readClients = async (isFinal: boolean) => {
-    const clients = await options.readClients(isFinal, recorder.history);
-    if (clients) recorder.recordClients(clients);
-    const probe = await options.readProbe?.();
-    if (probe) recorder.recordProbe(probe);
-  };
   const commands = options.faults.map(formatFaultCommand).join(', ');
   const mayMove = rule.reaction === 'may-move';
   const affectedResources = rule.affectedResources.filter((id) =>
@@ -119,17 +113,18 @@ async function injectAndObserve(
   );
   const { state } = await recorder.observeFault(commands, at, { ...rule, affectedResources }, limits);
   // During packet loss, a client may get no response even though nothing is wrong.
-  if (state === 'settled' && !mayMove) await readClients(false);
+  if (state === 'settled' && !mayMove) await recorder.recordRequests(options.source);
   await recorder.collectEvidence();
   if (await options.shouldKeepFault?.(recorder.history)) return;
 
   // A node can still be lost after the fault, because corosync first waits out its token and consensus timeouts.
   await recorder.clearFaults({ steadyMs: mayMove ? 2.5 * tokenMs : 0 });
-  await readClients(true);
+  await recorder.recordRequests(options.source);
   await recorder.collectEvidence();
 }
 
-const formatFaultCommand = (fault: FaultCommandArgs) => `lab fault ${fault.join(' ')}`;
+/** Returns the command line that injects a fault. */
+export const formatFaultCommand = (fault: FaultCommandArgs) => `lab fault ${fault.join(' ')}`;
 
 interface InjectionFailure {
   readonly message: string;

@@ -30,7 +30,7 @@ export async function recordExternalTest(
   const release = await acquireTestLock(session, [], 7 * 24 * 3600).finally(() => clearTimeout(notice));
   const cluster = createResettableCluster(session, { yes });
   try {
-    await runExperiment(await cluster.reset(), { name, scenario });
+    await runExperiment(await cluster.reset(), { name, scenario, isRecordOnly: true });
   } finally {
     await cluster.close();
     release();

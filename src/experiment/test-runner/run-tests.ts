@@ -1,4 +1,3 @@
-import { writeFileSync } from 'node:fs';
 import { canSnapshot, restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { largeClusterThreshold } from '../../config/nodes.ts';
 import { type LabContext, withLabContext } from '../../context/context.ts';
@@ -10,13 +9,12 @@ import { loadLabConfig } from '../../labs/lab-file.ts';
 import { isExpectedFailure, getErrorMessage, ClusterStartError, formatErrorWithCauses } from '../../model/errors.ts';
 import { indentLines, toPlainText } from '../../util/text.ts';
 import { renderJunitXml, type TestsNotRun, type JunitTestResult } from '../report/junit.ts';
-import { isStreamPath, prepareJunitFile } from '../report/junit-file.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
-import { resolveClientConfig, type ClientConfig, type ClientOptions } from '../clients/client-options.ts';
+import { resolveClientConfig, type ClientOptions } from '../clients/client-options.ts';
 import type { ExperimentResult } from '../run/experiment.ts';
 import { assertRunnableProgram } from '../programs/run-program.ts';
 import { runExperiment, type Testbed } from '../run/run-experiment.ts';
-import { createUserTestExperiment } from './user-test.ts';
+import { createUserTestExperiment, type TestClients, prepareTestClients } from './user-test.ts';
 import { warnIfEmulated } from '../run/testbed.ts';
 import { isInsideLabTest, acquireTestLock } from '../run/test-lock.ts';
 import {
@@ -35,8 +33,9 @@ import {
   startWorkerSandbox,
 } from '../run/worker-clusters.ts';
 import { listTestRuns, type TestRun, type TestRunSelection } from './runs.ts';
-import { type ClusterResetFunction, scheduleTests } from '../run/schedule.ts';
 import { isLabAbsent } from '../../context/lab-not-found.ts';
+import { createJunitWriter } from '../report/junit-file.ts';
+import { type ScheduledCluster, scheduleJobs } from '../run/schedule.ts';
 
 /** Controls whether `lab test` prompts before resetting the guests. */
 export interface TestApprovalOptions {
@@ -67,6 +66,8 @@ export interface TestRunResult extends JunitTestResult {
   readonly report: string;
   /** Whether the cluster remains in the state that this test left it in. */
   readonly isKept: boolean;
+  /** What the clients saw that does not fail the test. */
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -110,7 +111,8 @@ export async function runTests(
 ): Promise<boolean> {
   const { jobs, keep } = options;
   paths.forEach(assertRunnableProgram);
-  let clients = resolveClientConfig(loadLabConfig(session), options);
+  resolveClientConfig(loadLabConfig(session), options);
+  let clients: TestClients | undefined;
   const runs = listTestRuns(paths, options);
   prepareReportsDirectory(runs.map(({ logs }) => logs));
   const workers = await confirmTestsAndPickWorkers(session, options, (context) => {
@@ -121,7 +123,8 @@ export async function runTests(
   const release = await acquireTestLock(session, sandboxes);
   const clusters = createClusters(session, workers, options.yes, async (context) => {
     // The default downtime limit depends on how the guests run, which is not known until they have started.
-    clients = resolveClientConfig(context.lab, options, await warnIfEmulated(context));
+    const config = resolveClientConfig(context.lab, options, await warnIfEmulated(context));
+    clients = config && (await prepareTestClients(context, config));
   });
   const onLostSpare = (error: unknown) => {
     if (!isExpectedFailure(error)) throw error;
@@ -214,13 +217,14 @@ function createClusters(
 
 /**
  * Runs tests on the given clusters and keeps the JUnit file up to date.
- * @param onLostSpare - if given, the workers only serve as spares (see `scheduleTests`)
+ * @param onLostSpare - if given, the workers are only spares: tests run one at a time while the other clusters reset.
+ *   It receives the error if a spare fails to reset
  * @returns whether all tests passed
  */
 export async function runTestsOnClusters(
-  clusters: readonly ClusterResetFunction[],
+  clusters: readonly ResettableCluster['reset'][],
   runs: readonly TestRun[],
-  options: TestRunnerOptions & { readonly getClients?: () => ClientConfig | undefined },
+  options: TestRunnerOptions & { readonly getClients?: () => TestClients | undefined },
   onLostSpare?: (error: unknown) => void,
 ): Promise<boolean> {
   const { keep, junit: file, onRunning, onResult } = options;
@@ -229,14 +233,10 @@ export async function runTestsOnClusters(
   const results: TestRunResult[] = [];
   const showRunning = () => onRunning(running.size > 0 ? [...running] : waiting.slice(0, 1));
 
-  /** Called at the start and after each test, so that the file is accurate even if lab is killed. */
-  function writeJunit(finalReason?: Omit<TestsNotRun, 'names'>): void {
-    if (file === undefined || (isStreamPath(file) && !finalReason)) return;
-    const reason = finalReason ?? { why: 'lab exited before this test finished' };
-    const ended = new Set(results.map(({ run }) => run));
-    const names = runs.filter((run) => !ended.has(run)).map(({ name }) => name);
-    writeFileSync(file, renderJunitXml(results, [{ names, ...reason }]));
-  }
+  const writeJunit = createJunitWriter(file, (reason?: Omit<TestsNotRun, 'names'>) => {
+    const names = runs.filter((run) => !results.some((result) => result.run === run)).map(({ name }) => name);
+    return renderJunitXml(results, [{ names, why: 'lab exited before this test finished', ...reason }]);
+  });
 
   async function runOne(run: TestRun, cluster: Testbed, isFirst: boolean): Promise<void> {
     running.add(run);
@@ -246,28 +246,27 @@ export async function runTestsOnClusters(
     const describeWait = () => `running ${run.path}`;
     const outcome = await awaitWithProgress(options, describeWait, runExperiment(cluster, experiment));
     running.delete(run);
-    if (keep && outcome.violations.length > 0) waiting.length = 0;
+    if (keep && outcome.failures.length > 0) waiting.length = 0;
     // Any later test resets the cluster, and workers are removed when lab exits.
     const isKept = isFirst && waiting.length === 0;
-    const result = {
-      run,
-      name: run.name,
-      ms: outcome.ms,
-      report: outcome.report,
-      isKept,
-      ...summarizeFailure(outcome),
-    };
+    const { ms, report, warnings } = outcome;
+    const result = { run, name: run.name, ms, report, isKept, warnings, ...summarizeFailure(outcome) };
     results.push(result);
     writeJunit();
     onResult(result);
     showRunning();
   }
 
-  if (file !== undefined) prepareJunitFile(file);
-  writeJunit();
+  const toScheduledCluster =
+    (reset: ResettableCluster['reset'], n: number): ScheduledCluster<TestRun> =>
+    (work) =>
+      work(() => reset().then((cluster) => (run) => runOne(run, cluster, n === 0)));
+
   showRunning();
   try {
-    await scheduleTests(clusters, { waiting, run: runOne }, onLostSpare);
+    // The last test runs on the primary cluster, so that the user can inspect it.
+    const spares = onLostSpare && ({ isSerial: true, lastJobOn: 'primary', onWorkerLost: onLostSpare } as const);
+    await scheduleJobs(clusters.map(toScheduledCluster), waiting, spares);
   } catch (error) {
     writeJunit({ why: formatErrorWithCauses(error) });
     throw error;
@@ -279,8 +278,8 @@ export async function runTestsOnClusters(
 /** How many of a failed test's last lines appear on screen and in the JUnit file. The report has the rest. */
 const outputTailLength = 10;
 
-function summarizeFailure({ violations, output, failedActions }: ExperimentResult): Partial<JunitTestResult> {
-  const [failure] = violations;
+function summarizeFailure({ failures, output, failedActions }: ExperimentResult): Partial<JunitTestResult> {
+  const [failure] = failures;
   if (failure === undefined) return {};
   const lines = output.map(({ text }) => text).filter((text) => text.trim() !== '');
   return {

@@ -1,17 +1,49 @@
 import { resolve } from 'node:path';
 import { describeClusterEvent, type TimedClusterEvent } from '../history/events.ts';
-import { listClientCheckers } from '../verdict/checkers/client-checkers.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
-import { type Experiment, AnomalyError } from '../run/experiment.ts';
+import type { Experiment } from '../run/experiment.ts';
 import { runUserProgram } from '../programs/run-program.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import { runWithProcessCleanup } from '../run/test-lock.ts';
 import type { TestRun } from './runs.ts';
+import type { FaultHistory } from '../history/fault-history.ts';
+import type { PolicySettings } from '../history/record.ts';
+import type { LabContext } from '../../context/context.ts';
+import { isClusterManaged } from '../../drivers/manual-cluster.ts';
+import { getDrivers } from '../../drivers/index.ts';
+import { flatMapAsync } from '../../util/async-arrays.ts';
+import { readVirtualIps } from '../observer/virtual-ips.ts';
+import { parseAcceptedRisks } from '../run/policy-settings.ts';
+import { collectRequests } from '../run/measurement.ts';
+import { summarizeHistory } from '../report/wording/findings.ts';
+
+/** The clients that run during each test, and what is needed to judge their requests. */
+export interface TestClients {
+  readonly config: ClientConfig;
+  /** A history without requests. It has no periods, because `lab` does not know which faults a test injects. */
+  readonly history: FaultHistory;
+  readonly policy: PolicySettings;
+}
 
 interface UserTestOptions extends Pick<Experiment, 'command'> {
   /** The timeout, in milliseconds. */
   readonly within: number;
-  readonly clients?: ClientConfig;
+  readonly clients?: TestClients;
+}
+
+/**
+ * Reads from a healthy cluster whether its clients choose a node themselves.
+ * @throws LabError
+ */
+export async function prepareTestClients(context: LabContext, config: ClientConfig): Promise<TestClients> {
+  const { lab } = context;
+  const fences = isClusterManaged(lab) && !getDrivers(lab).cluster.service;
+  const virtualIps = await flatMapAsync(fences ? [] : lab.guests, ({ name }) => readVirtualIps(context, name));
+  return {
+    config,
+    history: { fences, hasVirtualIp: virtualIps.length > 0 || undefined, expectations: [], periods: [] },
+    policy: { exemptions: parseAcceptedRisks(lab), packagedAgentIds: [] },
+  };
 }
 
 /**
@@ -21,7 +53,7 @@ interface UserTestOptions extends Pick<Experiment, 'command'> {
 const isInformativeFailure = ({ failure }: TimedClusterEvent) =>
   failure?.output !== undefined && failure.operation !== 'monitor';
 
-/** Creates the experiment for one `lab test` program, which passes if it exits with 0. */
+/** Creates the experiment for one `lab test` program. It must exit with 0, and the clients must see no violation. */
 export const createUserTestExperiment = (
   { path, seed, logs }: TestRun,
   { env, wrap }: TestEnvironment,
@@ -30,14 +62,17 @@ export const createUserTestExperiment = (
   name: logs,
   command,
   seed,
-  clients,
-  checkers: listClientCheckers(clients),
-  async scenario({ signal, log, events }) {
+  async scenario({ signal, log, events, startClients, addFailure, addWarning }) {
+    const source = clients && (await startClients(clients.config));
     const { failure } = await runWithProcessCleanup((markerEnv) =>
       runUserProgram(wrap([resolve(path)]), { ...env, ...markerEnv, LAB_SEED: String(seed) }, within, signal, log),
     );
-    if (failure === undefined) return;
     const cause = events().find(isInformativeFailure);
-    throw new AnomalyError(undefined, cause ? `${failure}; before that, ${describeClusterEvent(cause)}` : failure);
+    if (failure !== undefined) addFailure(cause ? `${failure}; before that, ${describeClusterEvent(cause)}` : failure);
+    if (!clients || !source) return;
+    const history = { ...clients.history, ...(await collectRequests(source, clients.history)) };
+    const { verdict, message, warnings } = summarizeHistory(history, clients.policy);
+    if (verdict !== 'passed') addFailure(message);
+    warnings.forEach(addWarning);
   },
 });

@@ -6,6 +6,7 @@ import {
   listGuestsHoldingResource,
   listGuestsThatLostPower,
   takeTrailingSamples,
+  getFaultPeriod,
 } from '../history/samples.ts';
 import { findFailoverViolations, toUnhealthyViolation } from './expected-state.ts';
 import type { Violation } from '../history/violation.ts';
@@ -67,8 +68,8 @@ export function findReactionViolations(
  * @returns undefined if the history has no fault, or no reaction was required
  */
 export function computeFailoverMs(history: FaultHistory): number | undefined {
-  const { rule, periods } = history;
-  const period = periods.find(({ after }) => after === 'fault');
+  const { rule } = history;
+  const period = getFaultPeriod(history);
   const last = period?.samples.at(-1);
   if (!rule || rule.reaction === 'may-move' || !period || !last) return undefined;
   const isBack = (sample: ClusterSample, id: string) =>

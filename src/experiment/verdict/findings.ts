@@ -19,6 +19,9 @@ export interface ScenarioFinding {
   readonly exemption?: string;
 }
 
+/** The parts of a record that its findings depend on. */
+export type JudgedRecord = Pick<ScenarioRecord, 'scenario' | 'subject' | 'histories' | 'violations' | 'evidence'>;
+
 const categoryOf = ({ type }: Violation) => violationCategories[type];
 
 /** Returns the evidence that was collected when a violation occurred. The clients' violations have no phase. */
@@ -27,14 +30,16 @@ function findEvidence(histories: readonly FaultHistory[], violation: Violation):
     .flatMap(({ periods }) => periods)
     .filter((period) => !violation.phase || violation.phase === getScenarioPhase(period))
     .map(({ evidence }) => evidence?.[categoryOf(violation)]);
-  return collections.find((evidence) => evidence?.length) ?? [];
+  // Each collection for lost data extends the one before it.
+  const ordered = categoryOf(violation) === 'data' ? collections.toReversed() : collections;
+  return ordered.find((evidence) => evidence?.length) ?? [];
 }
 
 /**
  * Groups violations into at most one failure per category. Missing data matters only if nothing definitely failed.
  * @param histories - the source of the evidence
  */
-export function groupIntoFailures(
+function groupIntoFailures(
   violations: readonly Violation[],
   histories: readonly FaultHistory[],
 ): readonly ScenarioFinding[] {
@@ -58,9 +63,9 @@ function findExemption(exemptions: readonly Exemption[], scenario: string, viola
 }
 
 /** A scenario that injects a fault must be recorded through to the recovery. */
-function checkCompleteness({ histories, subject }: ScenarioRecord): readonly Violation[] {
+function checkCompleteness({ histories, subject }: JudgedRecord): readonly Violation[] {
   const lastAction = histories?.at(-1)?.periods.at(-1)?.after;
-  const isIncomplete = lastAction === 'fault' || (lastAction === 'setup' && subject !== undefined);
+  const isIncomplete = subject !== undefined && (lastAction === 'fault' || lastAction === 'setup');
   return isIncomplete ? [{ type: 'inconclusive', detail: 'the recording ended before the fault was cleared' }] : [];
 }
 
@@ -78,7 +83,7 @@ function findFirstSplitBrain(
 }
 
 /** Runs the checkers on one scenario, applies the exemptions, and groups the violations by cause. */
-export function findScenarioFindings(record: ScenarioRecord, settings: PolicySettings): readonly ScenarioFinding[] {
+export function findScenarioFindings(record: JudgedRecord, settings: PolicySettings): readonly ScenarioFinding[] {
   const { scenario, histories = [], violations: recorded = [], evidence = [] } = record;
   const checked = histories.map((history) => ({ history, violations: checkHistory(history) }));
   const formerPrimaries = checked.flatMap(({ history, violations }) =>

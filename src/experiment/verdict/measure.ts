@@ -1,19 +1,22 @@
-import type { TimeSpan } from '../../util/time-span.ts';
-import { listAcknowledgedWrites, type ClientHistory } from '../history/requests.ts';
+import { type TimeSpan, sortByDuration, getDurationMs, getCoveredMs } from '../../util/time-span.ts';
+import { listAcknowledgedWrites, type ClientHistory, listRequestStreams } from '../history/requests.ts';
 import { listOutages } from './outages.ts';
-import { listErrorBursts } from './checkers/error-bursts.ts';
-import type { FaultHistory } from '../history/fault-history.ts';
-import type { LoggedClusterEvent } from '../history/events.ts';
-import { countLostWrites, hasFinalRead } from './checkers/clients.ts';
-import { type OutagePhases, splitOutage } from './outage-phases.ts';
+import { type OutagePhases, type ExplainedOutage, explainOutage } from './outage-phases.ts';
 import type { ScenarioRecord } from '../history/record.ts';
-import { listMeasuredRequests } from './requests.ts';
+import { countLostWrites } from './checkers/lost-writes.ts';
+import { hasFinalRead } from './checkers/client-reads.ts';
+import { getFaultPeriod } from '../history/samples.ts';
+import { getExcusedUntil } from './checkers/availability.ts';
 
 /** What a scenario cost the service's users. A figure is undefined if nothing measured it. */
 export interface ScenarioFigures {
-  /** The longest outage that the clients or the probe saw. With a write client, only writes count as responses. */
+  /** The longest outage in any stream. */
   readonly downtimeMs?: number;
-  /** The parts of that outage. Pacemaker only. */
+  /** The stream that had this outage, if there are several: `writes`, `reads` or a probed endpoint. */
+  readonly stream?: string;
+  /** The time in which at least one stream had an outage. */
+  readonly totalDowntimeMs?: number;
+  /** The parts of the longest outage. Pacemaker only. */
   readonly phases?: OutagePhases;
   /** The clients' reads and writes. The probe sends none. */
   readonly requests?: number;
@@ -23,61 +26,34 @@ export interface ScenarioFigures {
   readonly lostWrites?: number;
 }
 
-/** An outage, with the fault that caused it and what the cluster logged from then until it ended. */
-export interface ExplainedOutage extends TimeSpan {
-  readonly history: FaultHistory;
-  readonly events: readonly LoggedClusterEvent[];
-}
-
-const getFaultTime = ({ periods }: FaultHistory) => periods.find(({ after }) => after === 'fault')?.at;
+type MeasuredRecord = Pick<ScenarioRecord, 'histories' | 'events'>;
 
 /** Returns the histories of the faults that a scenario is about. */
-const listMeasuredHistories = ({ histories = [] }: ScenarioRecord) =>
-  histories.filter((history) => !history.isPreparation && getFaultTime(history) !== undefined);
+const listMeasuredHistories = ({ histories = [] }: MeasuredRecord) =>
+  histories.filter(({ isPreparation }) => !isPreparation);
 
 /** Returns when a scenario's first fault was injected, in epoch milliseconds. */
-export const getFirstFaultTime = (record: ScenarioRecord): number | undefined =>
-  listMeasuredHistories(record).map(getFaultTime)[0];
+export const getFirstFaultTime = (record: MeasuredRecord): number | undefined =>
+  listMeasuredHistories(record).map(getFaultPeriod)[0]?.at;
 
 /** Returns the intervals in which a scenario's availability was measured, in epoch milliseconds. */
-export const listMeasuredSpans = (record: ScenarioRecord): readonly TimeSpan[] =>
-  listMeasuredHistories(record).flatMap((history) => {
-    const requests = listMeasuredRequests(history);
-    const [first, last] = [requests[0], requests.at(-1)];
-    return first && last ? { from: first.from, to: last.to } : [];
-  });
-
-/** Returns the outages that followed a scenario's faults, longest first, in epoch milliseconds. */
-export function listScenarioOutages(record: ScenarioRecord): readonly ExplainedOutage[] {
-  const outages = listMeasuredHistories(record).flatMap((history) => {
-    const faultAt = getFaultTime(history) ?? 0;
-    return listOutages(listMeasuredRequests(history))
-      .filter(({ to }) => to > faultAt)
-      .map(({ from, to }) => {
-        const events = record.events?.filter(({ at }) => at >= faultAt && at <= to) ?? [];
-        return { from, to, history, events };
-      });
-  });
-  return outages.toSorted((a, b) => b.to - b.from - (a.to - a.from));
-}
-
-/** Returns the intervals in which some of a scenario's requests kept failing, in epoch milliseconds. */
-export const listPartialOutages = (record: ScenarioRecord): readonly TimeSpan[] =>
+export const listMeasuredSpans = (record: MeasuredRecord): readonly TimeSpan[] =>
   listMeasuredHistories(record)
-    .flatMap((history) => listErrorBursts(listMeasuredRequests(history)))
-    .flatMap(({ from, to }) => (to > from ? { from, to } : []));
+    .flatMap(listRequestStreams)
+    .map(({ requests }) => ({ from: requests[0]?.from ?? 0, to: requests.at(-1)?.to ?? 0 }));
 
-/** Checks whether an outage ended only because the fault did. Its length then says how long `lab` waited. */
-export function outlastsFault({ from, to, history }: ExplainedOutage): boolean {
-  const clearedAt = history.periods.find(({ after }) => after === 'end')?.at ?? Infinity;
-  return from < clearedAt && to > clearedAt;
-}
-
-/** Returns an outage's phases, or undefined if the cluster's events do not explain it. */
-export function getOutagePhases(outage: ExplainedOutage): OutagePhases | undefined {
-  const { history, events } = outage;
-  if (!history.fences || !history.rule || events.length === 0 || outlastsFault(outage)) return undefined;
-  return splitOutage(outage, history.rule, events);
+/** Returns the outages that followed a scenario's faults, in all streams, longest first. */
+export function listScenarioOutages(record: MeasuredRecord): readonly ExplainedOutage[] {
+  const outages = listMeasuredHistories(record).flatMap((history) => {
+    const faultAt = getFaultPeriod(history)?.at ?? 0;
+    const events = record.events?.filter(({ at }) => at >= faultAt) ?? [];
+    return listRequestStreams(history).flatMap((stream) =>
+      listOutages(stream, getExcusedUntil(history))
+        .filter(({ to }) => to > faultAt)
+        .map((outage) => ({ ...outage, stream, history, events: events.filter(({ at }) => at <= outage.to) })),
+    );
+  });
+  return sortByDuration(outages);
 }
 
 function countRequests(runs: readonly ClientHistory[]): ScenarioFigures {
@@ -91,14 +67,17 @@ function countRequests(runs: readonly ClientHistory[]): ScenarioFigures {
 }
 
 /** Computes a scenario's figures. */
-export function measureScenario(record: ScenarioRecord): ScenarioFigures {
+export function measureScenario(record: MeasuredRecord): ScenarioFigures {
   if (listMeasuredSpans(record).length === 0) return {};
-  const [longest] = listScenarioOutages(record);
+  const outages = listScenarioOutages(record);
+  const [longest] = outages;
   // Writes can also be lost while the service is being moved into place.
   const runs = record.histories?.flatMap(({ clients }) => clients ?? []) ?? [];
   return {
-    downtimeMs: longest ? Math.round(longest.to - longest.from) : 0,
-    phases: longest && getOutagePhases(longest),
+    downtimeMs: longest ? Math.round(getDurationMs(longest)) : 0,
+    stream: longest && listRequestStreams(longest.history).length > 1 ? longest.stream.name : undefined,
+    totalDowntimeMs: Math.round(getCoveredMs(outages)),
+    phases: longest && explainOutage(longest)?.phases,
     ...(runs.length > 0 && countRequests(runs)),
   };
 }

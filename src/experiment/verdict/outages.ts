@@ -1,7 +1,52 @@
-import { formatElapsed } from '../../util/text.ts';
-import type { TimeSpan } from '../../util/time-span.ts';
-import type { HistoryChecker } from '../run/experiment.ts';
-import type { TimedRequest } from '../history/requests.ts';
+import { type TimeSpan, getDurationMs } from '../../util/time-span.ts';
+import { type TimedRequest, type RequestStream, minSteadySuccesses } from '../history/requests.ts';
+
+/* The definition of availability. Every verdict and figure about requests comes from `listOutages`. */
+
+/** A time in which one stream was unavailable: from its first failure until it was steady again. */
+export interface Outage extends TimeSpan {
+  /** The parts in which no request was answered. There are several if some requests succeeded. */
+  readonly gaps: readonly TimeSpan[];
+  /** Set if the requests end before the service is steady again. */
+  readonly isOngoing: boolean;
+}
+
+/**
+ * To be steady after a failure, a service must answer `minSteadySuccesses` requests in a row and stay up this long: a
+ * flapping service is up for a moment between its failures. A long outage needs a share of its own length instead,
+ * because random failures leave long runs of successes by chance.
+ */
+const minUptime = { ms: 2000, share: 0.2 };
+
+/** The wait for one response. `hasFailure` is set if a request that started since the previous response failed. */
+interface ResponseGap extends TimeSpan {
+  readonly hasFailure: boolean;
+}
+
+/**
+ * Returns a gap for each response, and one for any failures after the last. A gap starts with the first request that
+ * had to wait. Both of its ends lag by up to one request interval, so the errors cancel out on average.
+ */
+function listResponseGaps(requests: readonly TimedRequest[]): readonly ResponseGap[] {
+  const starts = requests.map(({ from }) => from).sort((a, b) => a - b);
+  const failures = requests.flatMap(({ from, answered }) => (answered ? [] : from)).sort((a, b) => a - b);
+  const gaps: ResponseGap[] = [];
+  let lastResponseAt = -Infinity;
+  // The first request that no response has overtaken, and the first failure that belongs to no gap yet.
+  let waiting = 0;
+  let failure = 0;
+  const getGapStart = () => Math.max(lastResponseAt, starts[waiting] ?? Infinity);
+  for (const { from, to } of requests.filter(({ answered }) => answered)) {
+    const firstFailure = failure;
+    while ((failures[failure] ?? Infinity) < to) failure++;
+    gaps.push({ from: Math.min(getGapStart(), to), to, hasFailure: failure > firstFailure });
+    lastResponseAt = to;
+    while ((starts[waiting] ?? Infinity) <= from) waiting++;
+  }
+  const end = requests.at(-1)?.to ?? 0;
+  if (failure < failures.length) gaps.push({ from: Math.min(getGapStart(), end), to: end, hasFailure: true });
+  return gaps;
+}
 
 /** Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. */
 function getSlowResponseMs(requests: readonly TimedRequest[]): number {
@@ -11,55 +56,39 @@ function getSlowResponseMs(requests: readonly TimedRequest[]): number {
 }
 
 /**
- * Returns the intervals in which requests got no response. An outage starts with the first request that had to wait,
- * and ends with the next response. Both lag by up to one request interval, so the errors cancel out on average.
- * @param requests - sorted by end time
- * @param limitMs - the downtime limit. A wait that exceeds it is always an outage
+ * Returns a stream's outages, in order. A slow response is an outage too, but only failures keep one going.
+ * @param excusedUntil - until this time, the service is not to blame if only some requests fail, so any response
+ *   ends an outage
  */
-export function listOutages(requests: readonly TimedRequest[], limitMs = Infinity): readonly TimeSpan[] {
-  const maxWaitMs = Math.min(getSlowResponseMs(requests), limitMs);
-  const outages: TimeSpan[] = [];
-  // Going backwards, this is the earliest start of the requests that had not ended yet.
-  let earliestStart = Infinity;
-  let end = requests.at(-1)?.to ?? 0;
-  let latestFailedStart = -Infinity;
-  const addOutage = (lastAnswerAt: number) => {
-    const from = Math.max(lastAnswerAt, earliestStart);
-    // A request from an earlier outage may time out after the recovery.
-    const hasFailure = latestFailedStart >= lastAnswerAt;
-    if (end - from > (hasFailure ? 0 : maxWaitMs)) outages.push({ from, to: end });
-  };
-  for (const { from, to, answered } of requests.toReversed()) {
-    if (answered) {
-      addOutage(to);
-      end = to;
+export function listOutages({ requests, maxDowntimeMs }: RequestStream, excusedUntil = -Infinity): readonly Outage[] {
+  const maxWaitMs = Math.min(getSlowResponseMs(requests), maxDowntimeMs);
+  const outages: { from: number; to: number; gaps: TimeSpan[] }[] = [];
+  /** The latest outage with a failure, and the number of responses since its last one. */
+  let failed: (typeof outages)[number] | undefined;
+  let successes = 0;
+  const isSteadyAt = (at: number) =>
+    !failed ||
+    failed.to <= excusedUntil ||
+    (successes >= minSteadySuccesses &&
+      at - failed.to >= Math.max(minUptime.ms, minUptime.share * getDurationMs(failed)));
+
+  for (const { hasFailure, ...gap } of listResponseGaps(requests)) {
+    if (hasFailure && failed && !isSteadyAt(gap.from)) {
+      const slowResponses = outages.splice(outages.lastIndexOf(failed) + 1);
+      failed.gaps.push(...slowResponses.flatMap(({ gaps }) => gaps), gap);
+      failed.to = gap.to;
+    } else if (hasFailure || getDurationMs(gap) > maxWaitMs) {
+      outages.push({ ...gap, gaps: [gap] });
+      if (hasFailure) failed = outages.at(-1);
     }
-    latestFailedStart = answered ? -Infinity : Math.max(latestFailedStart, from);
-    earliestStart = Math.min(earliestStart, from);
+    successes = hasFailure ? 1 : successes + 1;
   }
-  addOutage(0);
-  return outages.toReversed();
+  const isOver = isSteadyAt(requests.at(-1)?.to ?? 0);
+  return outages.map((outage) => ({ ...outage, isOngoing: outage === failed && !isOver }));
 }
 
-/** Returns the length of the longest outage, or 0 if there was none. */
-export const getLongestOutageMs = (requests: readonly TimedRequest[], limitMs?: number): number =>
-  listOutages(requests, limitMs).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
-
-/**
- * Creates a checker that verifies that the service recovers in time.
- * @param maxDowntimeMs - the longest acceptable interval in which no client receives a response
- */
-export const createDowntimeChecker =
-  (maxDowntimeMs: number): HistoryChecker =>
-  (operations) => {
-    const longest = getLongestOutageMs(operations, maxDowntimeMs);
-    const violations: string[] = [];
-    if (longest > maxDowntimeMs)
-      violations.push(
-        `no answer for ${formatElapsed(longest)}, ` +
-          `which exceeds the maximum downtime of ${formatElapsed(maxDowntimeMs)}`,
-      );
-    // Without the final read, lost writes would go undetected.
-    if (!operations.at(-1)?.answered) violations.push('the final read request failed');
-    return violations;
-  };
+/** Counts the requests that started during an outage, and those of them that failed. */
+export function countOutageRequests({ requests }: RequestStream, { from, to }: TimeSpan) {
+  const started = requests.filter((request) => request.from >= from && request.from <= to);
+  return { requests: started.length, failed: started.filter(({ answered }) => !answered).length };
+}

@@ -2,6 +2,7 @@ import { findScenarioFindings, type ScenarioFinding } from './findings.ts';
 import type { CheckRecording, PolicySettings, ScenarioRecord } from '../history/record.ts';
 import { mayNeedRejoin } from './rejoin.ts';
 import { violationCategories } from '../history/violation.ts';
+import { isConclusive } from '../history/evidence.ts';
 
 /* Turns what `lab check` recorded into findings and an exit code. Nothing in this folder does I/O or reads a clock. */
 
@@ -28,8 +29,8 @@ function identifyCause({ resource, scenario }: ScenarioRecord, finding: Scenario
   if (violation.type === 'agent-bug') return [scenario, violation];
   if (violation.type === 'blind-spot') return [violation.detail];
   if (violation.type === 'risk') return [violation.topic ?? violation.detail];
-  const isUnexplainedLoss = violation.type === 'lost-writes' && finding.evidence.length === 0;
-  if (severity === 'warning' || isUnexplainedLoss) return [resource, violation.type];
+  if (severity === 'warning') return [resource, violation.type];
+  if (violation.type === 'lost-writes') return [resource, violation.type, finding.evidence.find(isConclusive)?.type];
   if ('detail' in violation && severity === 'failed') return [violation.detail];
   return [resource, violation.type, finding.evidence[0] ?? [scenario, violation]];
 }

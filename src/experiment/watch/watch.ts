@@ -33,9 +33,12 @@ export function watchCluster(session: Session, options: ClientOptions, callbacks
     await assertLabExists(context);
     const clients = resolveClientConfig(context.lab, options);
     await readQuorateView(context);
-    const scenario = (runner: ExperimentRunner) => runWatchLoop(runner, callbacks);
-    const { violations } = await runExperiment(createTestbed(context), { name: 'watch', clients, scenario });
-    throw new LabError(violations.join('\n'));
+    const scenario = async (runner: ExperimentRunner) => {
+      if (clients) await runner.startClients(clients);
+      await runWatchLoop(runner, callbacks);
+    };
+    const { error = '' } = await runExperiment(createTestbed(context), { name: 'watch', scenario, isRecordOnly: true });
+    throw new LabError(error);
   });
 }
 

@@ -1,13 +1,14 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
 import { BatchQueue } from '../../../src/experiment/check/batch-queue.ts';
-import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
+import { type CheckRun, SharedCheckState } from '../../../src/experiment/check/check-run.ts';
 import { ClusterScenarioRunner } from '../../../src/experiment/check/cluster-scenario-runner.ts';
-import { runBatchesInParallel } from '../../../src/experiment/check/parallel-batches.ts';
 import type { WorkerCluster } from '../../../src/experiment/run/worker-clusters.ts';
+import * as workerCount from '../../../src/experiment/check/worker-count.ts';
 import { LabError } from '../../../src/model/errors.ts';
 import { parseCibResources, unitXml } from '../clusters/cib-fixture.ts';
 import { clusterScenarios } from '../../../src/experiment/check/scenarios/cluster.ts';
+import { runBatches } from '../../../src/experiment/check/run-batches.ts';
 
 /** Creates a queue with three scenarios for a service in containers, and one scenario that needs VMs. */
 function createQueue({ testsAgents = false } = {}) {
@@ -24,6 +25,10 @@ function createQueue({ testsAgents = false } = {}) {
       initialView: { online: [] },
     },
     options: {},
+    runner: {},
+    shared: new SharedCheckState(),
+    checkpoint: { name: 'check' },
+    resetIfDirty: () => Promise.resolve(),
     canRestore: true,
     isSelected: () => testsAgents,
     listener: { onResource: vi.fn() },
@@ -32,18 +37,33 @@ function createQueue({ testsAgents = false } = {}) {
   const selected = ['standby', 'power', 'pause', 'disk-errors'];
   const scenarios = Object.entries(clusterScenarios).filter(([name]) => selected.includes(name));
   const selection = resources.map((resource) => ({ resource, primitives: ['web'] }));
-  return { queue: new BatchQueue(run, selection, scenarios), run, notTested };
+  const queue = new BatchQueue(run, selection, scenarios);
+  return { runAll: () => runBatches(run, queue, { isHealthy: true }), run, notTested };
 }
 
-const stubScenarios = () => vi.spyOn(ClusterScenarioRunner.prototype, 'test').mockResolvedValue(true);
+/** Makes every scenario pass at once, unless `outcomes` has an error for it, or false for an unhealthy cluster. */
+function stubScenarios(outcomes: Readonly<Record<string, Error | false>> = {}) {
+  return vi.spyOn(ClusterScenarioRunner.prototype, 'test').mockImplementation((_, [name]) => {
+    const outcome = outcomes[name] ?? true;
+    return outcome instanceof Error ? Promise.reject(outcome) : Promise.resolve(outcome);
+  });
+}
+
+/** Gives a run one worker cluster, which cannot be cloned. */
+function loseWorker(run: CheckRun): void {
+  const fullDisk = { run: () => Promise.reject(new LabError('no space left on device')) };
+  const sandbox = { state: '/nonexistent', machine: { name: 'local' } };
+  Object.assign(run.tested.context, { session: {}, sandbox, hosts: { host: () => fullDisk } });
+  vi.spyOn(workerCount, 'selectWorkerClusters').mockResolvedValue([{ sandbox } as WorkerCluster]);
+}
+
 afterEach(() => vi.restoreAllMocks());
 
 test('after an error, lists the interrupted scenario and the remaining ones as not tested', async () => {
-  const { queue, run, notTested } = createQueue();
-  stubScenarios().mockResolvedValueOnce(true).mockRejectedValueOnce(new Error('the restore failed'));
+  const { runAll, notTested } = createQueue();
+  stubScenarios({ power: new Error('the restore failed') });
 
-  await expect(queue.runOn(run)).rejects.toThrow('the restore failed');
-  queue.end(run);
+  await expect(runAll()).rejects.toThrow('the restore failed');
 
   expect(notTested).toEqual([
     'scenario power for web: the run was aborted',
@@ -52,58 +72,43 @@ test('after an error, lists the interrupted scenario and the remaining ones as n
 });
 
 test('lists the remaining scenarios if the cluster was unhealthy before a fault', async () => {
-  const { queue, run, notTested } = createQueue();
-  stubScenarios().mockResolvedValueOnce(true).mockResolvedValueOnce(false);
+  const { runAll, notTested } = createQueue();
+  stubScenarios({ power: false });
 
-  await queue.runOn(run);
-  queue.end(run);
+  await runAll();
 
   expect(notTested).toEqual(['scenario pause for web: the run was aborted']);
 });
 
 test('announces a service even if the run is aborted before its agents are tested', async () => {
-  const { queue, run, notTested } = createQueue({ testsAgents: true });
-  stubScenarios().mockRejectedValueOnce(new Error('the restore failed'));
-  queue.prioritizeGuestLoss();
+  const { runAll, run, notTested } = createQueue({ testsAgents: true });
+  stubScenarios({ power: new Error('the restore failed') });
+  loseWorker(run);
 
-  await expect(queue.runOn(run)).rejects.toThrow('the restore failed');
-  queue.end(run);
+  await expect(runAll()).rejects.toThrow('the restore failed');
 
   expect(run.listener.onResource).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ resource: 'web' }));
   expect(notTested).toContain('agent scenarios for web: the run was aborted');
 });
 
 test('lists nothing after a complete run', async () => {
-  const { queue, run, notTested } = createQueue();
+  const { runAll, notTested } = createQueue();
   stubScenarios();
 
-  await queue.runOn(run);
-  queue.end(run);
+  await runAll();
 
   expect(notTested).toEqual([]);
 });
 
-test('a cluster can leave the last batch to another', async () => {
-  const { queue, run } = createQueue();
-  const runScenario = stubScenarios();
+test('if no worker starts, the main cluster runs the last batch and is restored after it', async () => {
+  const { runAll, run, notTested } = createQueue();
+  const steps: string[] = [];
+  stubScenarios().mockImplementation((_, [name]) => Promise.resolve(steps.push(name) > 0));
+  run.resetIfDirty = () => Promise.resolve(void steps.push('restore'));
+  loseWorker(run);
 
-  await queue.runOn(run, true);
+  await runAll();
 
-  expect(runScenario.mock.calls.map(([, [name]]) => name)).toEqual(['standby', 'power']);
-  expect(queue.countPending(run)).toBe(1);
-});
-
-test('if no worker starts, the main cluster runs the last batch and must be restored again', async () => {
-  const { queue, run, notTested } = createQueue();
-  stubScenarios();
-  const fullDisk = { run: () => Promise.reject(new LabError('no space left on device')) };
-  const sandbox = { state: '/nonexistent', machine: { name: 'local' } };
-  Object.assign(run.tested.context, { session: {}, sandbox, hosts: { host: () => fullDisk } });
-  Object.assign(run, { checkpoint: { name: 'check' }, restoreEarly: () => (run.isRestored = true) });
-
-  await runBatchesInParallel(run, queue, [{ sandbox } as WorkerCluster]);
-  queue.end(run);
-
+  expect(steps).toEqual(['disk-errors', 'power', 'pause', 'restore', 'standby', 'restore']);
   expect(notTested).toEqual([]);
-  expect(run.isRestored).toBe(false);
 });

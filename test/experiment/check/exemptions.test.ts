@@ -1,18 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import {
-  acceptableViolationTypes,
-  listAgentExemptions,
-  parseAcceptedRisks,
-} from '../../../src/experiment/check/exemptions.ts';
 import type { Exemption } from '../../../src/experiment/history/record.ts';
 import { InvalidInputError } from '../../../src/model/errors.ts';
 import { cloneXml, parseCibResources, primitiveXml } from '../clusters/cib-fixture.ts';
 import { failingTypes } from '../verdict/records.ts';
+import { acceptableViolationTypes } from '../../../src/experiment/history/violation.ts';
+import { listAgentExemptions, parseAcceptedRisks } from '../../../src/experiment/run/policy-settings.ts';
+import { assertValidAcceptedRisks } from '../../../src/experiment/check/check-options.ts';
 
 describe('cluster.accept', () => {
-  const parseKey = (key: string) =>
-    parseAcceptedRisks(parseLab(`guests: 2\ncluster: { accept: { ${key}: only a cache } }`, 'lab.yaml'));
+  function parseKey(key: string) {
+    const lab = parseLab(`guests: 2\ncluster: { accept: { ${key}: only a cache } }`, 'lab.yaml');
+    assertValidAcceptedRisks(lab);
+    return parseAcceptedRisks(lab);
+  }
 
   test.for<[string, Partial<Exemption>]>([
     ['lost-writes', { type: 'lost-writes' }],
@@ -22,7 +23,7 @@ describe('cluster.accept', () => {
     ['keeps-crashing/downtime', { type: 'downtime', scenario: 'repeated-crash' }],
     ['stop-twice', { type: 'agent-bug', scenario: 'stop-twice' }],
   ])('%s exempts %j', ([key, exemption]) => {
-    expect(parseKey(key)).toEqual([{ ...exemption, reason: expect.stringContaining('only a cache') as string }]);
+    expect(parseKey(key)).toContainEqual({ ...exemption, reason: expect.stringContaining('only a cache') as string });
   });
 
   test.for([
@@ -35,6 +36,10 @@ describe('cluster.accept', () => {
     'unit-stops/downtime',
   ])('rejects %s', (key) => {
     expect(() => parseKey(key)).toThrow(InvalidInputError);
+  });
+
+  test('a scenario alone accepts no lost writes and no downtime', () => {
+    expect(parseKey('partition').map(({ type }) => type)).toEqual(['split-brain', 'agent-bug']);
   });
 
   test('exempts nothing by default', () => {

@@ -2,9 +2,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createJsonCheckView } from '../../../src/cli/reporters/check.ts';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
 import { renderCheckJunit } from '../../../src/experiment/check/check-junit.ts';
-import { getStableScenarioName, resolveScenarioAlias } from '../../../src/experiment/history/scenario-aliases.ts';
 import { initialHealthScenarioName, listScenarioNames } from '../../../src/experiment/check/scenarios/all.ts';
 import { buildRecord, listResults } from '../verdict/records.ts';
+import { getStableScenarioName, resolveScenarioAlias } from '../../../src/experiment/history/scenario-names.ts';
 
 /** The names that version 2.0 had for a Pacemaker lab. */
 const stableNames = `

@@ -5,11 +5,25 @@ import {
   getRequestIntervalMs,
   type JepsenHistoryLine,
   startClients,
+  type ClientRequestSender,
+  type ClientLoopOptions,
 } from '../../../src/experiment/clients/start-clients.ts';
 import { buildClientActivity } from '../../../src/experiment/report/client-activity.ts';
 import { resolveClientConfig, toClientCliArgs } from '../../../src/experiment/clients/client-options.ts';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import { readOperation, runClientCheckers, writeOperation } from '../client-operations.ts';
+import { readOperation, runClientCheckers, writeOperation, buildTestHistory } from '../client-operations.ts';
+import type { RequestSource } from '../../../src/experiment/clients/request-source.ts';
+import type { RecordedRequests, ClientOperation } from '../../../src/experiment/history/requests.ts';
+import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
+import { collectRequests } from '../../../src/experiment/run/measurement.ts';
+import { findLostWrites } from '../../../src/experiment/verdict/checkers/lost-writes.ts';
+import { assertDefined } from '../../../src/util/assert-defined.ts';
+
+const start = (sendRequest: ClientRequestSender, options: Partial<ClientLoopOptions> = {}) =>
+  startClients({ sendRequest, log() {}, hasWriter: true, maxDowntimeMs: 60_000, ...options });
+
+/** Stops the clients and has them read all data. */
+const finish = (clients: RequestSource) => clients.measure(() => true, true);
 
 test('the report marks lost and duplicate writes, long downtime and split-brain', () => {
   const operations = [
@@ -21,10 +35,10 @@ test('the report marks lost and duplicate writes, long downtime and split-brain'
     ],
     readOperation(6000, 3, 3, 4),
   ];
-  const { requests, troubles } = buildClientActivity(operations);
+  const { requests, troubles } = buildClientActivity({ operations, began: 0, maxDowntimeMs: 60_000 });
   expect(requests.map(({ wrong }) => wrong)).toEqual(['lost', 'lost', 'twice', undefined, undefined]);
   expect(troubles).toEqual([
-    { from: 1500, to: 5500, message: 'no answer for 4.0 s' },
+    { from: 1500, to: 5500, message: 'no answer to writes for 4.0 s' },
     { from: 5500, to: 5500, message: 'a and b were active at the same time' },
     { from: 1000, to: 1500, message: '2 writes lost, acknowledged by a' },
   ]);
@@ -37,11 +51,10 @@ test('clients write and read, producing a Jepsen-compatible history', async () =
     if (number !== undefined) stored.push(number);
     return { answered: number !== 1_000_002, message: number === undefined ? stored.join(' ') : 'molly:17' };
   };
-  const clients = await startClients(sendRequest, (line) => lines.push(line));
+  const clients = await start(sendRequest, { log: (line) => lines.push(line) });
   await expect.poll(() => stored.length).toBeGreaterThan(8);
-  await clients.halt();
-  await clients.read(60_000);
-  expect(runClientCheckers(clients.operations)).toEqual([]);
+  await finish(clients);
+  expect(runClientCheckers(clients.history.operations)).toEqual([]);
   expect(lines.slice(0, 4)).toMatchObject([
     { type: 'invoke', f: 'read', value: [0, null], process: 0, index: 0 },
     { type: 'ok', f: 'read', value: [0, [5, 6, 6]], process: 0, index: 1 },
@@ -65,13 +78,13 @@ test('the clients take turns, also while their requests fail at once', async () 
     if (isUp) await setTimeout(40);
     return { answered: isUp, message: '' };
   };
-  const clients = await startClients(sendRequest, () => {}, false);
+  const clients = await start(sendRequest, { hasWriter: false });
 
   isUp = false;
-  await expect.poll(() => clients.operations.length, { timeout: 30_000 }).toBeGreaterThan(5);
-  await clients.halt();
+  await expect.poll(() => clients.history.operations.length, { timeout: 30_000 }).toBeGreaterThan(5);
+  await clients.stop();
 
-  const [first, ...others] = clients.operations;
+  const [first, ...others] = clients.history.operations;
   const starts = others.map(({ from }) => from).toSorted((a, b) => a - b);
   const intervals = starts.slice(1).map((start, n) => start - (starts[n] ?? 0));
   expect(Math.min(...intervals)).toBeGreaterThan(getRequestIntervalMs((first?.to ?? 0) - (first?.from ?? 0)) / 2);
@@ -93,18 +106,16 @@ test.for([
 test('a service that answers at once is sent requests at the highest rate', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const clients = await startClients(
-    async () => ({ answered: true, message: '' }),
-    () => {},
-    false,
-  );
-  onTestFinished(clients.halt);
-  const sent = clients.operations.length;
+  const clients = await start(async () => ({ answered: true, message: '' }), { hasWriter: false });
+  onTestFinished(clients.stop);
+  const sent = clients.history.operations.length;
 
   // Instant answers yield the shortest interval, which has passed by now.
   vi.advanceTimersByTime(getRequestIntervalMs(0));
 
-  await expect.poll(() => clients.operations.length, { timeout: 5000 }).toBeGreaterThanOrEqual(Math.max(sent, 2) + 1);
+  await expect
+    .poll(() => clients.history.operations.length, { timeout: 5000 })
+    .toBeGreaterThanOrEqual(Math.max(sent, 2) + 1);
 });
 
 test('a recovery is noticed while all clients are stuck in earlier requests', async () => {
@@ -117,22 +128,26 @@ test('a recovery is noticed while all clients are stuck in earlier requests', as
     await once(released.signal, 'abort');
     return { answered: false, message: 'timed out' };
   };
-  const clients = await startClients(sendRequest, () => {}, false);
+  const clients = await start(sendRequest, { hasWriter: false });
   requestsToHang = 4;
   await expect.poll(() => stuckRequests, { timeout: 30_000 }).toBe(4);
-  const seen = clients.operations.length;
+  const seen = clients.history.operations.length;
 
-  await expect.poll(() => clients.operations.length, { timeout: 30_000 }).toBeGreaterThan(seen);
+  await expect.poll(() => clients.history.operations.length, { timeout: 30_000 }).toBeGreaterThan(seen);
 
-  expect(clients.listWithOverdue().filter(({ answered }) => !answered)).toHaveLength(4);
+  const countFailures = vi.fn(
+    ({ clients: soFar }: RecordedRequests) => soFar?.operations.filter((op) => !op.answered).length,
+  );
+  await clients.measure((soFar) => countFailures(soFar) !== undefined, false);
+  expect(countFailures).toHaveReturnedWith(4);
   released.abort();
-  await clients.halt();
-  expect(clients.operations.filter(({ error }) => error === 'timed out')).toHaveLength(4);
+  await clients.stop();
+  expect(clients.history.operations.filter(({ error }) => error === 'timed out')).toHaveLength(4);
 });
 
 test('clients do not start if the service is failing before any fault', async () => {
   const sendRequest = async () => ({ answered: false, message: 'Connection refused' });
-  await expect(startClients(sendRequest, () => {})).rejects.toThrow(
+  await expect(start(sendRequest)).rejects.toThrow(
     'the first read failed before any fault was injected: Connection refused',
   );
 });
@@ -143,12 +158,11 @@ test('clients started by a test do not interfere with those started by lab test'
     if (number !== undefined) stored.push(number);
     return { answered: true, message: number === undefined ? stored.join(' ') : '' };
   };
-  const clientSets = [await startClients(sendRequest, () => {}), await startClients(sendRequest, () => {})];
+  const clientSets = [await start(sendRequest), await start(sendRequest)];
   await expect.poll(() => stored.length).toBeGreaterThan(20);
   for (const clients of clientSets) {
-    await clients.halt();
-    await clients.read(0);
-    expect(runClientCheckers(clients.operations)).toEqual([]);
+    await finish(clients);
+    expect(runClientCheckers(clients.history.operations)).toEqual([]);
   }
 });
 
@@ -158,22 +172,78 @@ test('the final read waits for a service that is still starting', async () => {
     answered: number !== undefined || remainingFailures-- <= 0,
     message: '',
   });
-  const clients = await startClients(sendRequest, () => {});
+  const clients = await start(sendRequest);
   remainingFailures = 2;
-  await clients.halt();
-  await clients.read(60_000);
-  expect(clients.operations.at(-1)).toMatchObject({ f: 'read', answered: true });
+  await finish(clients);
+  expect(clients.history.operations.at(-1)).toMatchObject({ f: 'read', answered: true });
 });
 
 test('does not wait indefinitely for a read while writes are succeeding', async () => {
   let canRead = true;
-  const clients = await startClients(
-    async (number) => ({ answered: number !== undefined || canRead, message: '' }),
-    () => {},
-  );
+  const clients = await start(async (number) => ({ answered: number !== undefined || canRead, message: '' }), {
+    maxDowntimeMs: 200,
+  });
   canRead = false;
-  expect((await clients.read(200)).at(-1)).toMatchObject({ f: 'read', answered: false });
-  await clients.halt();
-  await clients.read(0);
-  expect(runClientCheckers(clients.operations)).toContain('the final read request failed');
+  expect((await clients.measure(() => true, false)).clients?.operations.at(-1)).toMatchObject({
+    f: 'read',
+    answered: false,
+  });
+  await finish(clients);
+  expect(runClientCheckers(clients.history.operations)).toContain(
+    'the final client read failed, so writes may have been lost',
+  );
+});
+
+/** Fakes a store whose requests fail while `fails` says so. */
+function createStore(fails: (f: ClientOperation['f']) => boolean = () => false) {
+  const stored: number[] = [];
+  const sendRequest = async (number?: number) => {
+    if (fails(number === undefined ? 'read' : 'add')) return { answered: false, message: 'refused' };
+    if (number !== undefined) stored.push(number);
+    return { answered: true, message: number === undefined ? stored.join(' ') : '' };
+  };
+  return { stored, sendRequest };
+}
+
+test.for([true, false])(
+  'every second read failing for good is a failure, with a write client: %s',
+  async (hasWriter) => {
+    let reads = 0;
+    const { sendRequest } = createStore((f) => f === 'read' && ++reads % 2 === 0);
+    const clients = await start(sendRequest, { hasWriter, maxDowntimeMs: 1000 });
+    const history = buildTestHistory([]);
+
+    const violations = checkHistory({ ...history, ...(await collectRequests(clients, history)) });
+
+    expect(violations).toContainEqual(
+      expect.objectContaining({ type: 'failing-requests', stream: hasWriter ? 'reads' : undefined }),
+    );
+  },
+);
+
+test('reads are rare until one fails, and then accompany each write until ten have succeeded', async () => {
+  let reads = 0;
+  const { stored, sendRequest } = createStore((f) => f === 'read' && ++reads === 2);
+  const clients = await start(sendRequest);
+
+  await expect.poll(() => stored.length, { timeout: 30_000 }).toBeGreaterThan(32);
+  await clients.stop();
+
+  const kinds = clients.history.operations.map(({ f, answered }) => (answered ? f[0] : 'X')).join('');
+  expect(kinds).toMatch(/^a{11}X(ar){10}a{11}r/);
+});
+
+test('a later fault must keep the earlier writes, except for those already found to be lost', async () => {
+  const { stored, sendRequest } = createStore();
+  const clients = await start(sendRequest);
+  onTestFinished(clients.stop);
+  await expect.poll(() => stored.length, { timeout: 30_000 }).toBeGreaterThan(3);
+  stored.shift();
+  await finish(clients.fromNow());
+
+  const source = clients.fromNow();
+  const lost = stored.shift();
+  const { clients: later } = await finish(source);
+
+  expect(findLostWrites(assertDefined(later, 'the requests')).map(({ number }) => number)).toEqual([lost]);
 });

@@ -12,7 +12,6 @@ test.for([
   ['web.service: Failed to load environment files\nweb.service: Failed to run it', 'web.service: Failed to load env'],
   ['FATAL: the primary has gone\nFATAL: no pg_hba.conf entry', 'no pg_hba.conf entry'],
   ['Changing to the working directory failed\nweb.service: Failed at step CHDIR\n' + exitLines, 'working directory'],
-  ['error ' + 'x'.repeat(400), 'x…'],
 ] as const)('finds the relevant error line in a journal: %#', ([journal, line]) => {
   expect(findJournalErrorLine(journal)).toContain(line);
 });

@@ -247,9 +247,15 @@ describe('report.html in Chromium', () => {
     const getWidth = async (title: string) => (await getBoundingBox(page, `.bar [title="${title}"]`)).width;
 
     expect(await page.locator('#judged th').allTextContents()).toEqual([
-      ...['web', 'downtime', 'failed requests', 'lost writes', ''],
+      ...['web', 'downtime', 'stream', 'total downtime', 'failed requests', 'lost writes', ''],
     ]);
-    expect(await page.locator('td.figure').allTextContents()).toEqual(['11.8 s', '118 of 149', '0 of 30']);
+    expect(await page.locator('td.figure').allTextContents()).toEqual([
+      '11.8 s',
+      'writes',
+      '11.8 s',
+      '118 of 149',
+      '0 of 30',
+    ]);
     expect((await getWidth('detection 7.3 s')) / (await getWidth('fencing 2.4 s'))).toBeCloseTo(7.3 / 2.4, 1);
   });
 
@@ -262,7 +268,7 @@ describe('report.html in Chromium', () => {
     const { page } = await open({ ...data, judged: [...warnings, ...data.judged] });
 
     expect(await page.locator('#counts').textContent()).toBe('2 warnings, 1 passed');
-    expect(await page.locator('#judged th', { hasText: 'downtime' }).count()).toBe(1);
+    expect(await page.locator('#judged th', { hasText: 'total downtime' }).count()).toBe(1);
     const { width } = await getBoundingBox(page, '#judged');
     expect((await page.locator('td.message').first().boundingBox())?.width).toBeGreaterThan(0.8 * width);
   });

@@ -73,7 +73,7 @@ export function buildCheckReportFixture(): ReportData {
   const initialView = { quorate: true, online: guests, fencing: {}, runs };
   const violations = verdicts.filter(({ verdict }) => verdict === 'failed').map(({ message }) => message);
   return buildReportData(
-    { passed: false, wrong: violations, command: 'lab check', output, actions, judged: verdicts },
+    { passed: false, failures: violations, command: 'lab check', output, actions, judged: verdicts },
     { name: 'check', guests, versions: [], labFile: '', calls: [], began: 0, ms: 400_000, initialView, journals },
     { parseEvent: parsePacemakerEvent, parseAction: parsePacemakerActionLine },
   );

@@ -13,7 +13,7 @@ import { parsePacemakerActionLine } from '../../../src/experiment/clusters/pacem
 
 const reportInput: ExperimentReportInput = {
   passed: true,
-  wrong: [],
+  failures: [],
   command: 'lab test moves.sh',
   seed: 1,
   output: [{ at: 1_000_500, text: 'moving' }],
@@ -234,7 +234,7 @@ test('verdicts and actions use test-relative times and have secrets redacted', (
   const text = 'cannot log in with password=geheim';
   const action = { at: 1_002_000, ms: 5, guest: 'molly', resource: 'db', action: 'start', code: 1, isFailure: true };
   const judged = [{ from: 1_001_000, to: 1_003_000, verdict: 'failed', message: text } as const];
-  const input = { ...reportInput, wrong: [text], judged, actions: [{ ...action, output: text }] };
+  const input = { ...reportInput, failures: [text], judged, actions: [{ ...action, output: text }] };
   const data = buildReportData(input, { ...recording, journals: [] }, {});
   expect(data).toMatchObject({ judged: [{ from: 1000, to: 3000 }], actions: [{ at: 2000 }] });
   expect(JSON.stringify(data)).not.toContain('geheim');

@@ -1,10 +1,10 @@
-import { addOutcomeToReport } from '../../../src/experiment/check/report-verdicts.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
 import { buildReportData, type ReportData, type TimedVerdict } from '../../../src/experiment/report/data.ts';
 import { appendWorkerTimelines } from '../../../src/experiment/report/worker-timelines.ts';
 import { buildMeasuredRecord, faultAt } from '../verdict/measured-record.ts';
 import { judgeRecords } from '../verdict/records.ts';
+import { addOutcomeToReport } from '../../../src/experiment/run/report-verdicts.ts';
 
 /** Builds the report of a check with one measured power loss, which ran on a worker cluster. */
 export function buildMeasuredReportFixture(): ReportData {
@@ -22,12 +22,12 @@ export function buildMeasuredReportFixture(): ReportData {
     { at: faultAt + 9700, from: 'b', text: "pacemaker-fenced[8]: Operation 'reboot' targeting a by b for x: OK" },
   ];
   const worker = buildReportData(
-    { wrong: [], output: [{ at: faultAt, text: 'lab fault power a' }] },
+    { failures: [], output: [{ at: faultAt, text: 'lab fault power a' }] },
     { ...recorded, name, began: faultAt - 2000, journals },
     parsers,
   );
   const main = buildReportData(
-    { passed: true, wrong: [], output: [], judged },
+    { passed: true, failures: [], output: [], judged },
     { ...recorded, name: 'check', began: faultAt - 5000, journals: [] },
     parsers,
   );

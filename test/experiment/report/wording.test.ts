@@ -140,7 +140,11 @@ describe('a one-line summary', () => {
       ['As', { disconnectedReplicas: [{ resource: 'web', guest: 'a', primary: 'a', error: 'no ss' }] }],
     ],
   ])('of a health check is %s: %s', ([verdict, message, state]) => {
-    expect(summarizeHistory(simulatePeriods([{ story: { 0: state } }]).history)).toEqual({ verdict, message });
+    expect(summarizeHistory(simulatePeriods([{ story: { 0: state } }]).history)).toEqual({
+      verdict,
+      message,
+      warnings: [],
+    });
   });
 
   test.for<[string, string, HistoryOverrides]>([
@@ -166,7 +170,7 @@ describe('a scenario’s results', () => {
     ['the recording ended before the fault was cleared', [setup, fault], {}],
     ['the recording ended before the cluster settled', [setup, fault, { ...end, story: { 0: 'OA' } }], {}],
     ['cannot clear the fault: no tc', [setup, fault, { ...end, error: 'no tc' }], {}],
-    ['the final client read failed', [setup, fault, end], { clients: { operations: [], maxDowntimeMs: 1 } }],
+    ['the final client read failed', [setup, fault, end], { clients: { operations: [], began: 0, maxDowntimeMs: 1 } }],
   ])('explain missing data: %s', ([message, periods, cluster]) => {
     const histories = [simulatePeriods(periods, cluster).history];
 
@@ -261,4 +265,8 @@ describe('a scenario’s results', () => {
       'survives pause\nnote    same finding as in scenario "power"',
     ]);
   });
+});
+
+test('a long log line is shortened', () => {
+  expect(describeEvidence({ type: 'log', node: 'a', line: 'x'.repeat(400) })).toBe(`a logged: ${'x'.repeat(300)}…`);
 });

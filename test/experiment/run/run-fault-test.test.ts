@@ -11,6 +11,9 @@ import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 import { createTempDirectory } from '../../cli/process.ts';
 import { readOperation, writeOperation } from '../client-operations.ts';
 import { buildClusterSample, type ScriptedState } from '../verdict/scripted-history.ts';
+import type { RequestSource } from '../../../src/experiment/clients/request-source.ts';
+import { LabError } from '../../../src/model/errors.ts';
+import { HistoryRecorder } from '../../../src/experiment/run/history-recorder.ts';
 
 /** Fakes a cluster that has no resources and is always healthy. */
 function fakeHealthyCluster(): ClusterUnderTest {
@@ -55,15 +58,17 @@ async function recordFault(
     logRepair() {},
     events: () => [],
   } as unknown as ExperimentRunner;
-  const readClients = (isFinal: boolean) =>
-    logStep(isFinal ? 'final read' : 'read', {
-      operations: [writeOperation(1, 0, 1), isFinal ? readOperation(2) : readOperation(2, 1)],
-      maxDowntimeMs: 1000,
-    });
+  const source: RequestSource = {
+    measure(_, isFinal) {
+      const operations = [writeOperation(1, 0, 1), isFinal ? readOperation(2) : readOperation(2, 1)];
+      return logStep(isFinal ? 'final read' : 'read', { clients: { operations, began: 0, maxDowntimeMs: 1000 } });
+    },
+    stop: () => Promise.resolve(),
+  };
   const history = await runFaultTest(cluster, runner, {
     faults: [['standby', 'a']],
     isRepeat: true,
-    readClients,
+    source,
     ...options,
   });
   return { steps, types: checkHistory(history).map(({ type }) => type) };
@@ -88,11 +93,44 @@ test('after a violation, collects evidence before clearing the fault, and record
 });
 
 test('a fault that has no effect is an error, not a pass', async () => {
-  await expect(recordFault({}, {}, { noEffect: 'a is still online' })).rejects.toThrow('a is still online');
+  await expect(recordFault({}, { source: undefined }, { noEffect: 'a is still online' })).rejects.toThrow(
+    'a is still online',
+  );
+});
+
+test('a fault that has no effect does not hide lost writes', async () => {
+  expect((await recordFault({}, {}, { noEffect: 'a is still online' })).types).toContain('lost-writes');
+});
+
+test('no text enters a history with a password in it', async () => {
+  const leak = (source: string) => `${source}: + PGPASSWORD=Zq81example false`;
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(faults, 'clearAllFaults').mockRejectedValue(new LabError(leak('repair')));
+  vi.spyOn(evidence, 'collectViolationEvidence').mockResolvedValue({
+    data: [{ type: 'cluster', detail: leak('evidence') }],
+  });
+  const cluster = fakeHealthyCluster();
+  cluster.observer.sample = () => Promise.resolve(buildClusterSample(['--', { failed: [leak('sample')] }]));
+  const recorder = new HistoryRecorder(cluster);
+
+  await recorder.waitUntilHealthy();
+  recorder.recordFault({ injectionError: leak('injection') });
+  await recorder.clearFaults();
+  await recorder.collectEvidence();
+
+  const sources = [...JSON.stringify(recorder.history).matchAll(/(\w+): \+ PGPASSWORD=\(secret\)/g)].map(
+    ([, name]) => name,
+  );
+  expect(new Set(sources)).toEqual(new Set(['sample', 'injection', 'repair', 'evidence']));
+  expect(JSON.stringify(recorder.history)).not.toContain('Zq81example');
 });
 
 test('a fault that the cluster does not notice is recorded as a violation', async () => {
-  const { steps, types } = await recordFault({}, {}, { noEffect: 'a is still online', isUnseen: true });
+  const { steps, types } = await recordFault(
+    {},
+    { source: undefined },
+    { noEffect: 'a is still online', isUnseen: true },
+  );
 
   expect(steps.slice(0, 2)).toEqual(['inject', 'clear']);
   expect(types).toHaveLength(1);

@@ -14,14 +14,22 @@ import type { ClientConfig } from '../../../src/experiment/clients/client-option
 import { runTestsOnClusters, type TestRunnerOptions } from '../../../src/experiment/test-runner/run-tests.ts';
 import { createFakeSubject } from '../fake-subject.ts';
 import { ClusterStartError } from '../../../src/model/errors.ts';
+import type { TestClients } from '../../../src/experiment/test-runner/user-test.ts';
 
 const defaults = { repeat: 1, seed: 1, within: 60_000, getRerunCommand: () => '', onRunning() {}, onResult() {} };
 
 interface ScriptRunOptions extends TestRunnerOptions, TestRunSelection {
   readonly jobs: number;
   readonly hasSpare: boolean;
-  readonly getClients: () => ClientConfig;
+  readonly getClients: () => TestClients;
 }
+
+/** Returns the clients of a Pacemaker service, unless `fences` is false. */
+const toTestClients = (config: ClientConfig, fences = true): TestClients => ({
+  config,
+  history: { fences, expectations: [], periods: [] },
+  policy: { exemptions: [], packagedAgentIds: [] },
+});
 
 /** Runs scripts as tests on `jobs` fake clusters. $CLUSTER holds the cluster's index. */
 async function runScripts(
@@ -147,8 +155,36 @@ test('an otherwise passing test fails if the clients lose a write', async () => 
   writeFileSync(read, `#!/bin/sh\ntouch ${directory}/stored; cat ${directory}/stored\n`, { mode: 0o755 });
   const clients = { write, read, maxDowntime: 60_000 };
   const scripts = { 'keeps.sh': 'true', 'loses.sh': `: > ${directory}/stored` };
-  const { printed } = await runScripts(scripts, { getClients: () => clients });
+  const { printed } = await runScripts(scripts, { getClients: () => toTestClients(clients) });
   expect(printed).toMatch(/^passed +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
+});
+
+test.for([
+  {
+    fences: true,
+    expected: /^FAILED +a.sh.*: writes kept failing: \d+ of \d+ \(\d\d %\) over .*; client error: refused/,
+  },
+  {
+    fences: false,
+    expected: /^passed +a.sh.*\n +warning: writes kept failing while clients could choose the faulty node/,
+  },
+])('a test after which every second write fails, with fencing: $fences', async ({ fences, expected }) => {
+  const directory = createTempDirectory();
+  const [write, read] = [join(directory, 'write'), join(directory, 'read')];
+  const failOddWrites = `[ $(($1 % 2)) = 0 ] || { echo refused; echo >> ${directory}/failed; exit 1; }`;
+  writeFileSync(write, `#!/bin/sh\n${failOddWrites}\necho $1 >> ${directory}/stored\n`, { mode: 0o755 });
+  writeFileSync(read, `#!/bin/sh\ntouch ${directory}/stored ${directory}/failed; cat ${directory}/stored\n`, {
+    mode: 0o755,
+  });
+  // At the highest request rate, 60 failures take longer than the limit.
+  const script = `until [ "$(wc -l < ${directory}/failed)" -ge 60 ]; do sleep 0.1; done`;
+
+  const { printed } = await runScripts(
+    { 'a.sh': script },
+    { getClients: () => toTestClients({ write, read, maxDowntime: 3000 }, fences) },
+  );
+
+  expect(printed).toMatch(expected);
 });
 
 test('client warnings do not mask a lost write', async () => {
@@ -156,7 +192,7 @@ test('client warnings do not mask a lost write', async () => {
   writeFileSync(read, '#!/bin/sh\n[ ! -e "$0.ran" ] || seq 0 9999 >&2\ntouch "$0.ran"\n', { mode: 0o755 });
   const { printed } = await runScripts(
     { 'a.sh': 'true' },
-    { getClients: () => ({ write: '/bin/true', read, maxDowntime: 60_000 }) },
+    { getClients: () => toTestClients({ write: '/bin/true', read, maxDowntime: 60_000 }) },
   );
   expect(printed).toMatch(/^FAILED.*acknowledged writes? lost/);
 });
@@ -187,7 +223,10 @@ test('an exported LAB_SEED does not disable the test lock', async () => {
 
 test('if the clients never receive a response, the test fails and the next one runs', async () => {
   const clients = { write: '/bin/false', read: '/bin/false', maxDowntime: 60_000 };
-  const { printed } = await runScripts({ 'a.sh': 'true', 'b.sh': 'true' }, { getClients: () => clients });
+  const { printed } = await runScripts(
+    { 'a.sh': 'true', 'b.sh': 'true' },
+    { getClients: () => toTestClients(clients) },
+  );
   expect(printed.match(/^FAILED.*the first read failed/gm)).toHaveLength(2);
 });
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
 import { createUserTestExperiment } from '../../../src/experiment/test-runner/user-test.ts';
 import type { TestRun } from '../../../src/experiment/test-runner/runs.ts';
@@ -20,9 +20,12 @@ test('a failed test’s verdict includes output from a failed start but not a fa
   });
   const runner: Partial<ExperimentRunner> = {
     events: () => [failed('monitor', 'dead'), failed('start', 'no licence')],
+    addFailure: vi.fn(),
   };
 
-  await expect(scenario(runner as ExperimentRunner)).rejects.toThrow(
+  await scenario(runner as ExperimentRunner);
+
+  expect(runner.addFailure).toHaveBeenCalledExactlyOnceWith(
     'exit code 1; before that, app on molly: start failed: error; the agent printed "no licence"',
   );
 });

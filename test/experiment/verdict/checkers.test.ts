@@ -237,7 +237,7 @@ describe('clients', () => {
       ['lost-writes', 'duplicate-writes', 'downtime'],
     ],
   ])('%s', ([, operations, expected]) => {
-    const clients = { operations, maxDowntimeMs: 100 };
+    const clients = { operations, began: 0, maxDowntimeMs: 100 };
 
     const { violations } = simulateFault({ story: { 0: 'OA' } }, { clients }, { after: 'end', story: { 0: 'rA' } });
 

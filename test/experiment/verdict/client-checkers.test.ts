@@ -1,22 +1,40 @@
 import { describe, expect, test } from 'vitest';
-import { checkClientHistory, checkClientRead } from '../../../src/experiment/verdict/checkers/clients.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
-import { markUnanswered, readOperation } from '../client-operations.ts';
+import { markUnanswered, readOperation, buildTestHistory } from '../client-operations.ts';
 import { buildClientRun, buildPowerLoss, buildWrites, clearedAt } from './measured-record.ts';
 import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
+import { checkClientRead } from '../../../src/experiment/verdict/checkers/client-reads.ts';
+import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 
 describe('with a downtime limit of 300 ms', () => {
   const check = (writes: readonly ClientOperation[], reads: readonly ClientOperation[] = []) => {
     const operations = [...buildClientRun(writes, 0).operations, ...reads].toSorted((a, b) => a.to - b.to);
-    return checkClientHistory({ operations, maxDowntimeMs: 300 });
+    return checkHistory(buildTestHistory(operations, { maxDowntimeMs: 300 }));
   };
+  const steady = '.'.repeat(30);
+  const outage = { type: 'downtime', ms: 500, limitMs: 300, error: 'refused', stream: 'writes', isReadOnly: true };
 
   test('an outage that lasts exactly that long is accepted', () => {
     expect(check(buildWrites('..XXX..'))).toEqual([]);
   });
 
-  test.for(['.XXXXX.XXXX.X.', '.X.XXXX.XXXXX.'])('the longest outage in %s is reported', (pattern) => {
-    expect(check(buildWrites(pattern))).toEqual([{ type: 'downtime', ms: 500, limitMs: 300, error: 'refused' }]);
+  test.for([`.XXXXX${steady}XXXX${steady}`, `.XXXX${steady}XXXXX${steady}`])(
+    'the longest outage in %s is reported',
+    (pattern) => {
+      expect(check(buildWrites(pattern))).toEqual([{ ...outage, persists: false }]);
+    },
+  );
+
+  test('if both streams are down, the longer outage comes first', () => {
+    const reads = [50, 750].map((at) => markUnanswered(readOperation(at)));
+
+    const violations = check(buildWrites('.XXXXX...'), reads);
+
+    expect(violations).toMatchObject([
+      { stream: 'reads', ms: 752 },
+      { stream: 'writes', ms: 500 },
+    ]);
+    expect(violations[1]).not.toHaveProperty('isReadOnly');
   });
 
   test('a service that answers only reads is down', () => {
@@ -25,7 +43,7 @@ describe('with a downtime limit of 300 ms', () => {
 
     const violations = check(writes, reads);
 
-    expect(violations).toEqual([{ type: 'downtime', ms: 500, limitMs: 300, error: 'refused', isReadOnly: true }]);
+    expect(violations).toMatchObject([outage]);
   });
 });
 

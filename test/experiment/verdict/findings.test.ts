@@ -128,7 +128,11 @@ describe('an exemption', () => {
     ['does not cover lost writes', '-A', [], ['failed lost-writes', 'warning split-brain'], 1],
     ['does not cover a failed recovery', '--', [1], ['failed not-running', 'warning split-brain'], 1],
   ])('for split-brain %s', ([, healed, surviving, findings, exitCode]) => {
-    const clients = { operations: [writeOperation(1, 0, 1), readOperation(2, ...surviving)], maxDowntimeMs: 100 };
+    const clients = {
+      operations: [writeOperation(1, 0, 1), readOperation(2, ...surviving)],
+      began: 0,
+      maxDowntimeMs: 100,
+    };
     const { history } = simulateFault(
       { story: { 0: 'AA' } },
       { fences: false, clients },

@@ -4,7 +4,6 @@ import type { LoggedClusterEvent } from '../../../src/experiment/history/events.
 import {
   getFirstFaultTime,
   listMeasuredSpans,
-  listPartialOutages,
   listScenarioOutages,
   measureScenario,
 } from '../../../src/experiment/verdict/measure.ts';
@@ -20,6 +19,7 @@ import {
   clearedAt,
   faultAt,
   settings,
+  buildAttempts,
 } from './measured-record.ts';
 import { buildRecord, buildViolation, listResults } from './records.ts';
 
@@ -31,6 +31,7 @@ describe('a scenario’s figures', () => {
   test('have no requests if only the probe ran', () => {
     expect(measureScenario(probed)).toEqual({
       downtimeMs: 11_800,
+      totalDowntimeMs: 11_800,
       phases: { detectMs: 7300, fenceMs: 2400, startMs: 2100 },
     });
   });
@@ -40,7 +41,7 @@ describe('a scenario’s figures', () => {
   });
 
   test('leave out the outage that moved the service to the targeted guest', () => {
-    const short = { ...history, probe: { ...probe, attempts: buildWrites('...........X.') } };
+    const short = { ...history, probe: { ...probe, attempts: buildAttempts('...........X.') } };
 
     expect(measureScenario({ ...probed, histories: [{ ...history, isPreparation: true }, short] }).downtimeMs).toBe(
       100,
@@ -48,7 +49,7 @@ describe('a scenario’s figures', () => {
   });
 
   test('leave out an outage before the fault', () => {
-    const early = { ...history, probe: { ...probe, attempts: buildWrites('.XXX..........') } };
+    const early = { ...history, probe: { ...probe, attempts: buildAttempts('.XXX..........') } };
 
     expect(measureScenario({ ...probed, histories: [early] }).downtimeMs).toBe(0);
   });
@@ -97,7 +98,7 @@ describe('a scenario’s timeline', () => {
   /** Builds a record whose probe starts with the fault and makes an attempt every 100 ms. */
   const buildProbed = (pattern: string): ScenarioRecord => ({
     ...probed,
-    histories: [{ ...history, probe: { ...probe, began: faultAt, attempts: buildWrites(pattern) } }],
+    histories: [{ ...history, probe: { ...probe, began: faultAt, attempts: buildAttempts(pattern) } }],
   });
 
   test('has the time of the fault and the span of the measurement', () => {
@@ -108,25 +109,20 @@ describe('a scenario’s timeline', () => {
   });
 
   test('lists the longest outage first', () => {
-    const outages = listScenarioOutages(buildProbed('.XX.XXX.X.'));
+    const outages = listScenarioOutages(buildProbed(['', 'XX', 'XXX', 'X', ''].join('.'.repeat(30))));
 
     expect(outages.map(({ from, to }) => to - from)).toEqual([300, 200, 100]);
   });
-
-  test('has a partial outage only while failures alternate with successes', () => {
-    expect(listPartialOutages(buildProbed('.XX.X.X.'))).toEqual([{ from: faultAt + 300, to: faultAt + 600 }]);
-    expect(listPartialOutages(buildProbed('.XX.....'))).toEqual([]);
-  });
 });
 
-type Event = readonly [ms: number, state: LoggedClusterEvent['state'], resource?: string];
+type Event = readonly [ms: number, state: LoggedClusterEvent['state'], resource?: string, guest?: string];
 
 /** Builds the record of an outage from 0 to 11.8 s after the fault. */
 function buildOutage(rule: Partial<FailoverRule>, events: readonly Event[]): ScenarioRecord {
   return {
     ...probed,
     histories: [buildPowerLoss({ probe, rule })],
-    events: events.map(([ms, state, resource]) => ({ at: faultAt + ms, guest: 'a', state, resource })),
+    events: events.map(([ms, state, resource, guest = 'a']) => ({ at: faultAt + ms, guest, state, resource })),
   };
 }
 
@@ -154,6 +150,51 @@ test.for<[string, Partial<FailoverRule>, Event[], string | undefined]>([
       [8000, 'stopped', 'web'],
       [8100, 'lost'],
     ],
+    'stop 8.0 s (slowest action: web stop, 8.0 s), start 3.8 s',
+  ],
+  [
+    'a stop that times out',
+    { detectedBy: 'immediate', recoversWithoutFencing: true },
+    [
+      [0, 'stopping', 'web'],
+      [7000, 'failed', 'web'],
+      [9000, 'lost'],
+      [10_000, 'fenced'],
+    ],
+    'stop 7.0 s (slowest action: web stop, 7.0 s), fencing 3.0 s, start 1.8 s',
+  ],
+  [
+    'a demotion that fails after a crash',
+    { detectedBy: 'monitor' },
+    [
+      [1000, 'failed', 'web'],
+      [1100, 'demoting', 'web'],
+      [8000, 'failed', 'web'],
+      [10_000, 'fenced'],
+    ],
+    'detection 1.0 s, stop 7.0 s (slowest action: web demote, 6.9 s), fencing 2.0 s, start 1.8 s',
+  ],
+  [
+    'a partition, in which each side loses the other, and the isolated node stops its resources',
+    {},
+    [
+      [500, 'lost', undefined, 'b'],
+      [1000, 'lost'],
+      [1100, 'stopping', 'web'],
+      [2000, 'fenced', undefined, 'c'],
+      [3000, 'stopped', 'web'],
+      [4000, 'fenced'],
+      [4100, 'starting', 'web', 'b'],
+    ],
+    'detection 1.0 s, fencing 3.0 s, start 7.8 s (slowest action: web start, 7.7 s)',
+  ],
+  [
+    'a move during which another node stops a resource',
+    { detectedBy: 'immediate', recoversWithoutFencing: true },
+    [
+      [0, 'stopping', 'web', 'b'],
+      [8000, 'stopped', 'web', 'b'],
+    ],
     'start 11.8 s (slowest action: web stop, 8.0 s)',
   ],
   [
@@ -174,6 +215,25 @@ test('a node that serves until it is fenced has no detection phase', () => {
   const late = { ...history, probe: { ...probe, began: probe.began + 9000 } };
 
   expect(measureScenario({ ...probed, histories: [late] }).phases).toEqual({ fenceMs: 700, startMs: 11_100 });
+});
+
+test('a failback is explained by the successor’s stop', () => {
+  const failback = { ...history, probe: { ...probe, began: clearedAt } };
+  const events: LoggedClusterEvent[] = [
+    ...(probed.events ?? []),
+    { at: clearedAt + 1000, guest: 'b', resource: 'web', state: 'stopping' },
+    { at: clearedAt + 4000, guest: 'b', resource: 'web', state: 'stopped' },
+  ];
+
+  expect(measureScenario({ histories: [failback], events }).phases).toEqual({ stopMs: 3000, startMs: 8800 });
+});
+
+test('a start phase in which requests kept failing says so', () => {
+  const attempts = buildAttempts(`${'.'.repeat(10)}${'X'.repeat(118)}${'.X'.repeat(100)}.`);
+
+  const { breakdown } = describeOutage({ ...probed, histories: [{ ...history, probe: { ...probe, attempts } }] });
+
+  expect(breakdown).toContain('start 22.1 s (100 of 201 requests still failed after the first response)');
 });
 
 test('an outage that only ends with the fault has no phases', () => {

@@ -3,7 +3,7 @@ import type { ScenarioRecord } from '../../../src/experiment/history/record.ts';
 import { readOperation } from '../client-operations.ts';
 import { type HistoryOverrides, simulateFault } from './scripted-history.ts';
 import { buildRecord } from './records.ts';
-import type { ClientOperation, ClientHistory } from '../../../src/experiment/history/requests.ts';
+import type { ClientOperation, ClientHistory, ProbeAttempt } from '../../../src/experiment/history/requests.ts';
 import type { FailoverSettings } from '../../../src/experiment/history/cluster-state.ts';
 
 /** When a scripted history's fault is injected, and when it is cleared. */
@@ -24,6 +24,10 @@ export const buildWrites = (pattern: string, intervalMs = 100): readonly ClientO
     instance: '',
     error: mark === '.' ? undefined : 'refused',
   }));
+
+/** Like `buildWrites`, but for the probe. */
+export const buildAttempts = (pattern: string, endpoint = '10.0.0.9:80'): readonly ProbeAttempt[] =>
+  buildWrites(pattern).map(({ from, to, answered }) => ({ from, to, answered, endpoint }));
 
 /** Builds a client run that ends with a read of all acknowledged writes. */
 export function buildClientRun(writes: readonly ClientOperation[], began: number): ClientHistory {
@@ -50,13 +54,15 @@ export const settings: FailoverSettings = {
 
 /** Builds the record of a power loss with an outage of 11.8 s: 7.3 s of detection, 2.4 s of fencing, then the start. */
 export function buildMeasuredRecord(source: 'clients' | 'probe'): ScenarioRecord {
-  const writes = buildWrites(`${'.'.repeat(10)}${'X'.repeat(118)}${'.'.repeat(20)}`);
+  const pattern = `${'.'.repeat(10)}${'X'.repeat(118)}${'.'.repeat(20)}`;
   const began = faultAt - 1000;
-  const probe = { endpoints: ['10.0.0.9:80'], attempts: writes, began, maxDowntimeMs: 60_000 };
+  const probe = { attempts: buildAttempts(pattern), began, maxDowntimeMs: 60_000 };
   return buildRecord('power', [], {
     from: began,
     to: faultAt + 14_000,
-    histories: [buildPowerLoss(source === 'probe' ? { probe } : { clients: buildClientRun(writes, began) })],
+    histories: [
+      buildPowerLoss(source === 'probe' ? { probe } : { clients: buildClientRun(buildWrites(pattern), began) }),
+    ],
     settings,
     events: [
       { at: faultAt + 7300, guest: 'a', state: 'lost' },

@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
 import { listOutages } from '../../../src/experiment/verdict/outages.ts';
-import { listErrorBursts } from '../../../src/experiment/verdict/checkers/error-bursts.ts';
 import { buildWrites } from './measured-record.ts';
+import type { TimedRequest } from '../../../src/experiment/history/requests.ts';
+import { getDurationMs } from '../../../src/util/time-span.ts';
 
 type Request = readonly [from: number, to: number, result: '.' | 'X'];
+
+const toStream = (requests: readonly TimedRequest[]) => ({ name: 'writes', requests, maxDowntimeMs: 60_000 });
 
 test.for<[string, Request[], [number, number][]]>([
   [
@@ -63,10 +66,41 @@ test.for<[string, Request[], [number, number][]]>([
     'does not start before the last response',
     [
       [400, 500, '.'],
-      [0, 2000, 'X'],
-      [2000, 2010, '.'],
+      [450, 3000, '.'],
     ],
-    [[500, 2010]],
+    [[500, 3000]],
+  ],
+  [
+    'is not the time in which a request from an earlier outage is still hanging',
+    [
+      [200, 210, '.'],
+      [1300, 1310, '.'],
+      [2400, 2410, '.'],
+      [100, 3000, 'X'],
+    ],
+    [[100, 210]],
+  ],
+  [
+    'is not kept going by slow responses',
+    [
+      [0, 1500, '.'],
+      [1500, 3000, '.'],
+    ],
+    [
+      [0, 1500],
+      [1500, 3000],
+    ],
+  ],
+  [
+    'includes the slow responses between its failures',
+    [
+      [0, 10, 'X'],
+      [20, 30, '.'],
+      [40, 1500, '.'],
+      [1600, 1610, 'X'],
+      [1700, 1710, '.'],
+    ],
+    [[0, 1710]],
   ],
   [
     'lasts to the end if the service never recovers',
@@ -79,21 +113,38 @@ test.for<[string, Request[], [number, number][]]>([
   ],
   ['needs requests', [], []],
 ])('an outage %s', ([, requests, expected]) => {
-  const outages = listOutages(requests.map(([from, to, result]) => ({ from, to, answered: result === '.' })));
+  const outages = listOutages(toStream(requests.map(([from, to, result]) => ({ from, to, answered: result === '.' }))));
 
   expect(outages.map(({ from, to }) => [from, to])).toEqual(expected);
 });
 
 const successes = (count: number) => '.'.repeat(count);
 
-test.for<[string, string, object[]]>([
-  ['there are no failures', successes(30), []],
-  ['a total outage is over', `..XXXX${successes(10)}`, [{ isOngoing: false, requests: 0 }]],
-  ['too few requests have succeeded since', `..XXXX${successes(9)}`, [{ isOngoing: true, requests: 0 }]],
-  ['every second request fails', '..XXXX.X.X.X.', [{ isOngoing: true, failed: 3, requests: 6, from: 600, to: 1100 }]],
-  ['a run of successes may be luck', `X${successes(6)}X${successes(17)}`, [{ isOngoing: true }]],
-  ['that run is three times the longest', `X${successes(6)}X${successes(18)}`, [{ isOngoing: false }]],
-  ['failures are far apart', `X${successes(10)}X${successes(10)}`, [{ isOngoing: false }, { isOngoing: false }]],
-])('error bursts if %s', ([, pattern, expected]) => {
-  expect(listErrorBursts(buildWrites(pattern))).toMatchObject(expected);
+test.for<[string, string, number, number[]]>([
+  ['one success does not end it', 'XXX.XXX.', 100, [700]],
+  ['ten successes in two seconds end it', `X${successes(20)}X.`, 100, [100, 100]],
+  ['many successes in less time do not', `X${successes(19)}X.`, 100, [2100]],
+  ['ten slow requests end it', `X${successes(10)}X.`, 1000, [1000, 1000]],
+  ['nine do not', `X${successes(9)}X.`, 1000, [11_000]],
+  ['a long one ends after a fifth of its length', `${'X'.repeat(200)}${successes(40)}X.`, 100, [20_000, 100]],
+  ['a long one does not end sooner', `${'X'.repeat(200)}${successes(39)}X.`, 100, [24_000]],
+])('an outage lasts until the service is steady: %s', ([, pattern, intervalMs, lengths]) => {
+  expect(listOutages(toStream(buildWrites(pattern, intervalMs))).map(getDurationMs)).toEqual(lengths);
+});
+
+test.for([
+  { after: 20, isOngoing: true },
+  { after: 21, isOngoing: false },
+])('after $after successes, an outage is ongoing: $isOngoing', ({ after, isOngoing }) => {
+  expect(listOutages(toStream(buildWrites(`X${successes(after)}`)))).toMatchObject([{ isOngoing }]);
+});
+
+test('while failures are excused, any response ends an outage', () => {
+  const outages = listOutages(toStream(buildWrites('X.XX.X.X.X.')), 400);
+
+  expect(outages.map(({ from, to }) => [from, to])).toEqual([
+    [0, 100],
+    [200, 400],
+    [500, 1000],
+  ]);
 });

@@ -4,13 +4,20 @@ import { expect, test } from 'vitest';
 import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
 import type { CheckRecording } from '../../../src/experiment/history/record.ts';
 import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
+import { upgradeHistory } from './records.ts';
 
 /* Replays whole runs of the default `lab check` on the labs in tools/record/cases, and of some that users reported. */
 
 const directory = 'test/experiment/verdict/recordings';
 const names = readdirSync(directory).map((file) => file.replace(/\.json\.gz$/, ''));
-const readRecording = (name: string) =>
-  JSON.parse(gunzipSync(readFileSync(`${directory}/${name}.json.gz`)).toString()) as CheckRecording;
+
+function readRecording(name: string): CheckRecording {
+  const saved = JSON.parse(gunzipSync(readFileSync(`${directory}/${name}.json.gz`)).toString()) as CheckRecording;
+  return {
+    ...saved,
+    records: saved.records.map((item) => ({ ...item, histories: item.histories?.map(upgradeHistory) })),
+  };
+}
 
 function replay(recording: CheckRecording) {
   const { outcomes, exitCode } = applyPolicy(recording);
@@ -26,14 +33,16 @@ const expectedFailures: Readonly<Record<string, readonly RegExp[]>> = {
   'bind-unreadable-zone': [/^cannot read the scheduler's predictions/],
   'haproxy-no-checks': [
     /^cannot read the scheduler's predictions/,
-    /^requests kept failing after the failover: 82 of 164 \(50 %\).*when lb1 loses power/s,
-    /^requests kept failing after the failover: 63 of 126 \(50 %\).*when lb2 loses power/s,
+    /^requests kept failing after the failover: 96 of 180 \(53 %\).*when lb1 loses power/s,
+    /^requests kept failing after the failover: 75 of 139 \(54 %\).*when lb2 loses power/s,
   ],
   'dnsmasq-bound': [/after failover to node2\ncause +dnsmasq listens only on 127.0.0.1 and 192.168.77.12 on node2/],
   'fence-device-disabled': [
     /^ipmi-node2 is disabled.*cannot fence node2\nfix +remove target-role=Stopped from ipmi-node2/,
   ],
-  'ftp-local-uploads': [/writes lost.*\ncause +data was written to \/srv\/ftp\/incoming .*only \/var\/ftp\/incoming/],
+  'ftp-local-uploads': [
+    /lost.*\ncause +node1 acknowledged 52 writes that node2 lacked\n +data was written to \/srv\/ftp.*only \/var\/ftp/,
+  ],
   'mosquitto-listener': [
     /listens only on 127.0.0.1 on node3\ncontext node3 lacks \S+listener.conf, which node1 has\nrerun/,
   ],
@@ -42,7 +51,9 @@ const expectedFailures: Readonly<Record<string, readonly RegExp[]>> = {
   // On an idle machine, Postfix starts in time, and the wrapper unit is only a warning.
   'postfix-wrapper': [/mta failed to start.*\ncause +postfix.service has no process.*wraps postfix@-.service/],
   'second-server': [/the second start launched a second server/],
-  'sentinel-lost-writes': [/^\d+ acknowledged writes lost.*\ncause +split-brain/],
+  'sentinel-lost-writes': [
+    /^\d+ acknowledged writes lost.*\ncause +redis2 acknowledged 99 writes.*\n.*\n +split-brain/,
+  ],
   'sentinel-masterauth': [/r1 is unhealthy.*\ncause +r1 logged .*NOAUTH/],
   'tftp-apart': [/boot-ip is running on node2, but tftp .* node1\ncause .*\nfix +set sequential=true in together-set/],
 };
@@ -67,12 +78,12 @@ test('a stale Raft leader is a warning that gives its duration and the clientsâ€
   const warnings = replay(readRecording('nats')).select('warning');
 
   expect(warnings.map(({ message, causes }) => ({ message, causes }))).toEqual([
+    { message: expect.stringContaining('while clients could choose the faulty node') as string, causes: [] },
     {
       message:
         'n1 claimed to lead nats-server for 2.9 s after it had been replaced; none of 72 acknowledged writes was lost',
       causes: [],
     },
-    { message: expect.stringMatching(/could choose the faulty node: 25 of 58/) as string, causes: [] },
   ]);
 });
 
@@ -81,7 +92,7 @@ test('a scenario reports what its clients saw', () => {
     .select('passed')
     .find(({ scenario }) => scenario === 'power');
 
-  expect(power).toMatchObject({ downtimeMs: 7080, requests: 172, failedRequests: 6, lostWrites: 0 });
+  expect(power).toMatchObject({ downtimeMs: 7080, stream: 'writes', requests: 172, failedRequests: 6, lostWrites: 0 });
 });
 
 test('a service of three resources gets each node fault once', () => {

@@ -99,3 +99,13 @@ export function judgeRecord(record: ScenarioRecord, settings: Partial<CheckRecor
 
 export const judgeHistory = (history: FaultHistory, settings: Partial<CheckRecording> = {}) =>
   judgeRecord(buildRecord('power', [], { histories: [history] }), settings);
+
+/** Converts a history from version 2.0, whose clients had no start time and kept a write's error in `instance`. */
+export function upgradeHistory(history: FaultHistory): FaultHistory {
+  const { clients, periods } = history;
+  if (!clients || 'began' in (clients as object)) return history;
+  // The observation started after the first request.
+  const began = (periods[0]?.at ?? 0) - (clients.operations[0]?.to ?? 0);
+  const operations = clients.operations.map((item) => (item.answered ? item : { error: item.instance, ...item }));
+  return { ...history, clients: { ...clients, began, operations } };
+}

@@ -2,13 +2,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
 import type { ViolationType } from '../../../src/experiment/history/violation.ts';
-import { exempt, failingTypes, judgeHistory } from './records.ts';
+import { exempt, failingTypes, judgeHistory, upgradeHistory } from './records.ts';
 
 /* Replays the histories that `npm run record` captured on real clusters. */
 
 const directory = 'test/experiment/verdict/histories';
 const names = readdirSync(directory).map((file) => file.replace(/\.json$/, ''));
-const readHistory = (name: string) => JSON.parse(readFileSync(`${directory}/${name}.json`, 'utf8')) as FaultHistory;
+const readHistory = (name: string) =>
+  upgradeHistory(JSON.parse(readFileSync(`${directory}/${name}.json`, 'utf8')) as FaultHistory);
 
 /** The misconfigurations that produce each finding. One with several findings is listed under each. */
 const misconfigurationsByFinding: Partial<Record<ViolationType, readonly string[]>> = {

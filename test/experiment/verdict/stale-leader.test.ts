@@ -9,6 +9,7 @@ const stepsDown = { 0: 'A-', 2: 'AA', 5: '-A' };
 
 const buildClients = (...stored: readonly number[]): ClientHistory => ({
   operations: [writeOperation(1, 0, 1), readOperation(2, ...stored)],
+  began: 0,
   maxDowntimeMs: 60_000,
 });
 

@@ -261,10 +261,14 @@ function describeRelatedConfig(id: string, cib: string): string {
   const subtree =
     resources.map(listSelfAndDescendants).find((elements) => elements.some((item) => item.attributes.id === id)) ?? [];
   const ids = subtree.map((item) => item.attributes.id);
-  const settings = subtree.filter((item) =>
-    /^(utilization|is-managed|target-role)$/.test(item.attributes.name ?? item.name),
+  const settings = subtree.flatMap((owner) =>
+    getChildElements(owner, 'meta_attributes')
+      .flatMap((set) => getChildElements(set))
+      .map(({ attributes: { name, value } }) => `${owner.attributes.id ?? ''} has ${name ?? ''}=${value ?? ''}`)
+      .filter((setting) => / (is-managed=(?!true)|target-role=(?!started))/i.test(setting)),
   );
   const constraints = all.filter(({ attributes: { rsc, then } }) => ids.includes(rsc ?? then ?? ''));
-  const found = [...constraints, ...settings].map(({ name, attributes }) => renderXmlElement(name, attributes));
+  const elements = [...constraints, ...subtree.filter(({ name }) => name === 'utilization')];
+  const found = [...settings, ...elements.map(({ name, attributes }) => renderXmlElement(name, attributes))];
   return found.length === 0 ? '' : `Related configuration: ${found.join(', ')}`;
 }

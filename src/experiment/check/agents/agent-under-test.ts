@@ -11,7 +11,6 @@ import type { ExperimentRunner } from '../../run/experiment.ts';
 import type { SubreaperCallResult, GuestProcess, Subreaper } from './subreaper.ts';
 import guestState from './guest-state.sh';
 import { isSleepProcess, describeLeftoverProcesses } from './processes.ts';
-import { redactSecrets } from '../../../util/redact-secrets.ts';
 import { getObserverTimeoutScale } from '../../observer/dedicated-shell.ts';
 
 /** An agent violated a rule. This ends the scenario, and the next one starts from a clean state. */
@@ -169,8 +168,7 @@ export class AgentUnderTest {
       );
     const result =
       code === undefined ? `timed out after ${formatElapsed(timeoutMs)}` : `returned ${formatExitCode(code)}`;
-    const detail =
-      code === ocfExitCodes.success ? '' : describeAgentOutput(redactSecrets(normalizeAgentOutput(output)));
+    const detail = code === ocfExitCodes.success ? '' : describeAgentOutput(normalizeAgentOutput(output));
     return { ...outcome, message: `${action} ${result}${detail}` };
   }
 

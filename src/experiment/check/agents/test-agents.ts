@@ -1,6 +1,5 @@
 import type { PrimitiveResource } from '../../clusters/inspection.ts';
 import { isExpectedFailure, UnreachableError } from '../../../model/errors.ts';
-import type { ClusterUnderTest } from '../../observer/cluster-under-test.ts';
 import { HistoryRecorder } from '../../run/history-recorder.ts';
 import {
   type AgentUnderTest,
@@ -12,8 +11,6 @@ import type { CheckRun, SelectedResource } from '../check-run.ts';
 import { BannedResource } from './banned-resource.ts';
 import type { AgentScenario } from '../scenario.ts';
 import { agentScenarios } from '../scenarios/all.ts';
-import isPackaged from './is-packaged.sh';
-import { assertDefined } from '../../../util/assert-defined.ts';
 import { filterAsync } from '../../../util/async-arrays.ts';
 import { sh } from '../../../model/sh.ts';
 import { joinWithAnd } from '../../../util/text.ts';
@@ -24,34 +21,6 @@ interface TestCase {
   readonly primitive: PrimitiveResource;
   readonly name: string;
   readonly scenario: AgentScenario;
-}
-
-/**
- * Returns the IDs of the primitives whose agents were installed from a package and are unmodified.
- * @throws UnreachableError
- */
-export async function readPackagedAgentIds({
-  context,
-  nodes,
-  resources,
-}: ClusterUnderTest): Promise<readonly string[]> {
-  const node = context.hosts.host(assertDefined(nodes[0], 'a node'));
-  const hasPackagedAgent = async ({ agent }: PrimitiveResource) => {
-    if (typeof agent !== 'object') return false;
-    const args = agent.file === undefined ? ['--unit', agent.unit ?? ''] : [agent.file];
-    return (await runToExit(node, sh(isPackaged, ...args))).code === 0;
-  };
-  const all = resources.flatMap(({ primitives }) => primitives);
-  return (await filterAsync(all, hasPackagedAgent)).map(({ id }) => id);
-}
-
-/** Removes packaged agents from the selection, because their bugs say nothing about the user's cluster. */
-export function skipPackagedAgents(run: CheckRun, selection: readonly SelectedResource[]): readonly SelectedResource[] {
-  const ids = run.shared.policy.packagedAgentIds;
-  return selection.map((selected) => ({
-    ...selected,
-    primitives: selected.primitives.filter((id) => !ids.includes(id)),
-  }));
 }
 
 /** Lists the scenarios that need the whole group stopped first, then the rest in the group's start order. */

@@ -21,6 +21,7 @@ import { stopTwiceScenario } from './agent/stop-twice.ts';
 import { workerDiesScenario } from './agent/worker-dies.ts';
 import { serviceScenarios } from './service.ts';
 import { clusterScenarios } from './cluster.ts';
+import { agentScenarioGroupName } from '../../history/scenario-names.ts';
 
 /** The agent scenarios in run order, keyed by `--only` name. To add one, create its file and list it here. */
 export const agentScenarios: Readonly<Record<string, AgentScenario>> = {
@@ -46,9 +47,6 @@ export const agentScenarios: Readonly<Record<string, AgentScenario>> = {
 
 /** The pseudo-scenario that predicts failovers and warns about configuration risks. */
 export const risksScenarioName = 'risks';
-
-/** The `--only` name that selects all agent scenarios. */
-export const agentScenarioGroupName = 'agents';
 
 /** The pseudo-scenario that reports a cluster as unhealthy before any fault. It is part of every run. */
 export const initialHealthScenarioName = 'initial-health';

@@ -9,7 +9,6 @@ import { sh } from '../../../model/sh.ts';
 import type { CandidateFix, FailoverForecast, PredictedViolation, TopLevelResource } from '../inspection.ts';
 import { listGuestsWhereActive } from '../instances.ts';
 import { listServiceResourceIds, findUnmetExpectation } from '../../history/expectation.ts';
-import { describeViolation } from '../../report/wording/violations.ts';
 import { type CibEdit, listStartOrderEdits, listPlacementEdits, addCibConstraint } from './edits.ts';
 import { describeBlockingSettings, listPredictedActiveGuests, runCrmSimulate } from './scheduler.ts';
 import type { ResourceExpectation } from '../../history/cluster-state.ts';
@@ -105,7 +104,7 @@ async function simulateFailure(cluster: SimulationInput, failure: SimulatedFailu
     const unmet = undecided.includes(id)
       ? undefined
       : findUnmetExpectation(expectation, expectations, getActiveGuests, excludedGuests);
-    return unmet ? { id, message: describeViolation(unmet), failure, excludedGuests } : [];
+    return unmet ? { id, unmet, failure, excludedGuests } : [];
   });
   return { violations, undecided: waiting.map(({ id }) => id) };
 }
@@ -173,7 +172,7 @@ export async function forecastFailovers(
 
   const predictions: PredictedViolation[] = [];
   for (const violation of known.filter(({ id }) => selectedIds.includes(id))) {
-    const { id, message, failure, excludedGuests } = violation;
+    const { id, unmet, failure, excludedGuests } = violation;
     const resource = resources.find((candidate) => candidate.id === id);
     // One finding per service is enough.
     if (
@@ -186,7 +185,7 @@ export async function forecastFailovers(
       resource,
     );
     const fix = await findFirstFix(cluster, failures, violation, known);
-    predictions.push({ resource: id, message: `if ${failure.message}, ${message}`, causes, fix });
+    predictions.push({ resource: id, failure: failure.message, violation: unmet, causes, fix });
   }
   const orderFixes = listStartOrderEdits(cib, resources).map((edit) => ({
     ...toCandidateFix(edit, []),

@@ -4,7 +4,6 @@ import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { isExpectedFailure } from '../../../model/errors.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { quoteArgv } from '../../../util/quote.ts';
-import { redactSecrets } from '../../../util/redact-secrets.ts';
 import type { GuestScriptRunner } from '../inspection.ts';
 
 /** Implements `ClusterInspector.readNodeHealth`. */
@@ -12,7 +11,7 @@ export async function readNodeHealth(node: GuestScriptRunner): Promise<ServiceNo
   try {
     const [result] = await node.run([quoteArgv(healthCheckArgv)]);
     const { code, stderr } = assertDefined(result, 'the result of the health check');
-    return parseNodeHealth({ code, stderr: redactSecrets(stderr) }, node.name);
+    return parseNodeHealth({ code, stderr }, node.name);
   } catch (error) {
     if (!isExpectedFailure(error)) throw error;
     return { guest: node.name, is: 'silent', message: `cannot run the health check on ${node.name}: ${error.message}` };

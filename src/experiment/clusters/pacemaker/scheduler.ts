@@ -2,12 +2,12 @@ import { getChildElements, findElement, type Element, parseXml, XmlElement } fro
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import { runOrThrow } from '../../../util/run-or-throw.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import { readCib, listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { type PacemakerState, parseCrmMon } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { listGuestsWhereActive } from '../instances.ts';
 import simulateScript from './simulate.sh';
+import { runToExit, assertSucceeded } from '../../../util/run-or-throw.ts';
 
 /*
  * Pacemaker's scheduler reports what the cluster would do (crm_simulate(8)), but not why. To find the cause, rerun
@@ -147,13 +147,15 @@ export async function findMinimalCauses<T>(all: readonly T[], works: (without: r
  * @throws LabError
  */
 export async function runCrmSimulate(node: Host, cib: string, failure: readonly string[]): Promise<PacemakerState> {
-  const { stdout } = await runOrThrow(node, sh(simulateScript, ...failure), {
-    input: cib,
-    timeoutMs: 120_000,
-    leavesNoProcess: true,
-  });
-  const [, revised] = /<revised_cluster_status>([^]*)<\/revised_cluster_status>/.exec(stdout) ?? [];
-  if (revised === undefined) throw new LabError(`crm_simulate on ${node.name} printed no result`);
+  const options = { input: cib, timeoutMs: 120_000, leavesNoProcess: true };
+  const result = await runToExit(node, sh(simulateScript, ...failure), options);
+  // crm_simulate also exits with 1 if the transition cannot complete, as when an action has to wait for an unmanaged
+  // resource. It still prints the state in which the cluster would be stuck.
+  const [, revised] = /<revised_cluster_status>([^]*)<\/revised_cluster_status>/.exec(result.stdout) ?? [];
+  if (revised === undefined) {
+    assertSucceeded(node.name, result);
+    throw new LabError(`crm_simulate on ${node.name} printed no result`);
+  }
   return parseCrmMon(`<pacemaker-result>${revised}</pacemaker-result>`);
 }
 

@@ -1,4 +1,3 @@
-import { redactSecrets } from '../../../util/redact-secrets.ts';
 import { listServiceResourceIds } from '../../history/expectation.ts';
 import type { ClusterUnderTest } from '../cluster-under-test.ts';
 import type { ClusterSample, FaultHistory } from '../../history/fault-history.ts';
@@ -98,5 +97,5 @@ export async function readClusterEvidence(scene: FailureContext): Promise<readon
     const failures = has('action-failed') || has('split-brain') ? [] : sample.reported.failed.slice(0, 2);
     return [...(await readRiskCauses(scene)), ...failures];
   };
-  return (await read()).map((detail) => ({ type: 'cluster', detail: redactSecrets(detail) }));
+  return (await read()).map((detail) => ({ type: 'cluster', detail }));
 }

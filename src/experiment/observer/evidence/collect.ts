@@ -2,8 +2,8 @@ import { getHostAddressOrDefault, type Lab } from '../../../config/lab.ts';
 import { isExpectedFailure } from '../../../model/errors.ts';
 import type { ClusterUnderTest } from '../cluster-under-test.ts';
 import type { ClusterSample, FaultHistory } from '../../history/fault-history.ts';
-import { listFormerHolders, listGuestsByPowerState } from '../../history/samples.ts';
-import type { FailureEvidence, EvidenceByCategory } from '../../history/evidence.ts';
+import { listFormerHolders, listGuestsByPowerState, isFaultActive } from '../../history/samples.ts';
+import { type FailureEvidence, type EvidenceByCategory, isConclusive } from '../../history/evidence.ts';
 import {
   sortViolations,
   type Violation,
@@ -18,6 +18,10 @@ import { readLogEvidence } from './logs.ts';
 import { findMountOrderEvidence } from './mount-order.ts';
 import { readSocketEvidence } from './sockets.ts';
 import { readWrapperEvidence } from './wrapper-units.ts';
+import type { TopLevelResource } from '../../clusters/inspection.ts';
+import { listServiceResourceIds } from '../../history/expectation.ts';
+import { errorWatchMs, readRepeatedError } from './repeated-errors.ts';
+import { flatMapAsync } from '../../../util/async-arrays.ts';
 
 /** The clients start shortly before the recording does. */
 const clientLeadMs = 2000;
@@ -63,19 +67,47 @@ async function readServerEvidence({ tested, history, sample, violations }: Failu
 }
 
 /** A replicated service is meant to write to local disks, so this applies only to one that moves with its data. */
-async function readDataEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
+async function readStorageEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
   const resources = tested.resources.filter(({ id }) => history.rule?.affectedResources.includes(id));
   const mountOrder = findMountOrderEvidence(resources, tested.observer.endpoints);
   if (mountOrder.length > 0) return mountOrder;
   const node = resources
     .flatMap(({ id, isSingle }) => (isSingle ? listFormerHolders(history, id) : []))
     .find((name) => listGuestsByPowerState(sample, 'on').includes(name));
-  if (node === undefined || resources.some(({ isPromotable }) => isPromotable)) return [];
+  const hasFilesystem = resources.some(({ primitives }) => primitives.some(({ kind }) => kind === 'filesystem'));
+  const isReplicated = ({ id, isSingle, isPromotable }: TopLevelResource) =>
+    isPromotable || (!isSingle && !hasFilesystem && tested.observer.endpoints.some((item) => item.resources[0] === id));
+  if (node === undefined || resources.some(isReplicated)) return [];
   const since = (history.periods[0]?.at ?? 0) - clientLeadMs;
   return orUnavailable(
     `the files on ${node}`,
     readLocalDataEvidence(tested.context.hosts.host(node), resources, since),
   );
+}
+
+/** Finds out why data was lost: where it was stored, and what the servers complain about. */
+async function readDataEvidence(scene: FailureContext): Promise<readonly FailureEvidence[]> {
+  const { tested, history, sample, violations } = scene;
+  const { lab, hosts } = tested.context;
+  // The files that the failover left behind show best before anything is repaired.
+  const earlier = history.periods.find(({ evidence }) => evidence?.data)?.evidence?.data;
+  const storage = earlier?.filter(({ type }) => type !== 'repeated-error') ?? (await readStorageEvidence(scene));
+  // The clients have not read their data since the last collection.
+  if (history.periods.at(-1)?.hasReadFailed === undefined) return earlier ?? storage;
+
+  const serviceIds = history.rule?.affectedResources.flatMap((id) => listServiceResourceIds(id, history.expectations));
+  const server = identifyServer(
+    tested.resources.filter(({ id }) => serviceIds?.includes(id)),
+    tested.observer.endpoints,
+  );
+  const losses = violations.flatMap((violation) => (violation.type === 'lost-writes' ? (violation.losses ?? []) : []));
+  const involved = new Set(losses.flatMap(({ missingFrom, acknowledgedBy }) => [missingFrom ?? '', acknowledgedBy]));
+  const nodes = [...involved].filter((name) => sample.guests[name]?.power === 'on');
+  const watchMs = isFaultActive(history) ? 0 : errorWatchMs;
+  const readErrors = (node: string) =>
+    orUnavailable(`the logs on ${node}`, readRepeatedError(hosts.host(node), server, listProbeAddresses(lab), watchMs));
+  const errors = await flatMapAsync(nodes, readErrors);
+  return [...storage, ...(errors.some(isConclusive) ? errors.filter(isConclusive) : errors)];
 }
 
 /**

@@ -14,6 +14,8 @@ export interface FailingServer {
   /** A running node on which the same server worked, if there is one. */
   readonly workingNode?: string;
   readonly units: readonly string[];
+  /** The names of the server's listening processes. */
+  readonly programs: readonly string[];
   /** Lowercase words that identify the server's logs and configuration files, such as `redis`. */
   readonly keywords: readonly string[];
   /** The paths in the server's resource parameters. */
@@ -26,20 +28,21 @@ const genericWords = ['service', 'server', 'clone', 'main', 'conf', 'log'];
 export function identifyServer(
   resources: readonly TopLevelResource[],
   endpoints: readonly ServiceEndpoint[],
-): Pick<FailingServer, 'units' | 'keywords' | 'paths'> {
+): Pick<FailingServer, 'units' | 'programs' | 'keywords' | 'paths'> {
   const primitives = resources.flatMap((resource) => resource.primitives).filter(({ kind }) => !kind);
   const agents = primitives.flatMap(({ agent }) => (typeof agent === 'object' ? agent : []));
   const words = agents.flatMap(({ parameters }) => [...parameters.values()]).flatMap((value) => value.split(/\s/));
   const paths = words.filter((word) => /^\/(?!dev|proc|sys|run)./.test(word));
   const units = resources.flatMap((resource) => resource.units);
+  const programs = endpoints.flatMap((endpoint) =>
+    resources.some(({ id }) => id === endpoint.resources[0]) ? endpoint.programs : [],
+  );
   const names = [
     ...units,
     ...primitives.map(({ id }) => id),
     ...agents.map(({ file = '' }) => basename(file)),
     ...paths.map((path) => /^\/(?:etc|var\/log|var\/lib)\/([^/]+)/.exec(path)?.[1] ?? ''),
-    ...endpoints.flatMap((endpoint) =>
-      resources.some(({ id }) => id === endpoint.resources[0]) ? endpoint.programs : [],
-    ),
+    ...programs,
   ];
   const keywords = new Set(
     names
@@ -47,7 +50,7 @@ export function identifyServer(
       .toLowerCase()
       .match(/[a-z]{3,}/g),
   );
-  return { units, keywords: [...keywords].filter((word) => !genericWords.includes(word)), paths };
+  return { units, programs, keywords: [...keywords].filter((word) => !genericWords.includes(word)), paths };
 }
 
 /** Returns the nodes on which a violation's cause may be found. */

@@ -1,7 +1,6 @@
 import { stripNumbers } from '../../../util/text.ts';
 import type { Host, HostPool } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import { redactSecrets } from '../../../util/redact-secrets.ts';
 import { runOrThrow } from '../../../util/run-or-throw.ts';
 import { findJournalErrorLine } from '../../history/error-lines.ts';
 import type { FailureEvidence } from '../../history/evidence.ts';
@@ -26,29 +25,33 @@ const lookbackMs = 300_000;
  */
 export async function readServerLogs(
   node: Host,
-  server: Pick<FailingServer, 'units' | 'keywords'>,
+  server: Pick<FailingServer, 'units' | 'programs' | 'keywords'>,
   since: number,
 ): Promise<readonly LogExcerpt[]> {
   const seconds = String(Math.floor(since / 1000));
   const logs: LogExcerpt[] = [];
-  if (server.units.length > 0) {
+  // A server that an agent starts has no unit, but syslog(3) tags its messages with its name.
+  const filters =
+    server.units.length > 0
+      ? server.units.map((unit) => `--unit=${unit}`)
+      : [...new Set([...server.programs, ...server.keywords])].map((name) => `--identifier=${name}`);
+  if (filters.length > 0) {
     // A server may log each of the probe's ten connections per second.
     const options = ['--quiet', '--output=cat', '--lines=3000', since > 0 ? `--since=@${seconds}` : '--boot'];
-    const { stdout } = await runOrThrow(node, [
-      'journalctl',
-      ...options,
-      ...server.units.map((unit) => `--unit=${unit}`),
-    ]);
-    logs.push({ lines: redactSecrets(stdout).split('\n') });
+    logs.push({ lines: (await runOrThrow(node, ['journalctl', ...options, ...filters])).stdout.split('\n') });
   }
   if (server.keywords.length === 0) return logs;
   const { stdout } = await runOrThrow(node, sh(serverLogs, seconds, server.keywords.join('|')));
-  for (const section of redactSecrets(stdout).split(/^==> /m).slice(1)) {
+  for (const section of stdout.split(/^==> /m).slice(1)) {
     const [file, text = ''] = section.split(' <==\n');
     logs.push({ file, lines: text.split('\n') });
   }
   return logs;
 }
+
+/** Checks whether a log line is about one of `lab`'s own connections, which come from these addresses. */
+export const isProbeTrace = (line: string, probeAddresses: readonly string[]): boolean =>
+  line.match(/\d+(\.\d+){3}/g)?.some((address) => probeAddresses.includes(address)) ?? false;
 
 /**
  * Picks the line from each log that best explains a failure. Lines that a working node also logged explain nothing,
@@ -62,12 +65,10 @@ export function selectLogEvidence(
   probeAddresses: readonly string[],
 ): readonly FailureEvidence[] {
   const harmless = new Set(working.flatMap(({ lines }) => lines.map(stripNumbers)));
-  const isProbeTrace = (line: string) =>
-    line.match(/\d+(\.\d+){3}/g)?.some((address) => probeAddresses.includes(address));
   const evidence = failing.flatMap(({ file, lines }): readonly FailureEvidence[] => {
     const isHarmless = (line: string, n: number) =>
       harmless.has(stripNumbers(line)) && !lines[n + 1]?.includes('start operation timed out');
-    const relevant = lines.filter((line, n) => !isHarmless(line, n) && !isProbeTrace(line));
+    const relevant = lines.filter((line, n) => !isHarmless(line, n) && !isProbeTrace(line, probeAddresses));
     const line = findJournalErrorLine(relevant.join('\n'));
     return line ? [{ type: 'log', node, file, line }] : [];
   });

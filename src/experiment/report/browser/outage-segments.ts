@@ -13,6 +13,7 @@ export interface OutageSegment extends TimeRange {
 /** page.html's legend has the same colours. They also differ in greyscale. */
 const phases = [
   { key: 'detectMs', name: 'detection', colour: '#f0b35a', isDark: false },
+  { key: 'stopMs', name: 'stop', colour: '#a8642a', isDark: true },
   { key: 'fenceMs', name: 'fencing', colour: '#7d1f1a', isDark: true },
   { key: 'startMs', name: 'start', colour: '#dd6b4d', isDark: true },
 ] as const;

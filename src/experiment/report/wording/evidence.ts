@@ -13,6 +13,11 @@ function describeFiles({ node, workingNode, difference, paths }: Extract<Failure
   return `${node} differs from ${workingNode} in ${files}`;
 }
 
+/** In characters. */
+const maxLineLength = 300;
+
+const shortenLine = (line: string) => (line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line);
+
 /** Describes a piece of evidence in one sentence. */
 export function describeEvidence(evidence: FailureEvidence): string {
   switch (evidence.type) {
@@ -36,7 +41,11 @@ export function describeEvidence(evidence: FailureEvidence): string {
     case 'wrapper-unit':
       return `${evidence.unit} has no process for the cluster to monitor; it only wraps ${joinWithAnd(evidence.parts)}`;
     case 'log':
-      return `${evidence.node} logged${evidence.file ? ` in ${evidence.file}` : ''}: ${evidence.line}`;
+      return `${evidence.node} logged${evidence.file ? ` in ${evidence.file}` : ''}: ${shortenLine(evidence.line)}`;
+    case 'repeated-error': {
+      const { node, line, count, isOngoing } = evidence;
+      return `${node} ${isOngoing ? 'keeps logging' : 'logged'} (${count} times): ${shortenLine(line)}`;
+    }
     case 'unavailable':
       return `(cannot read ${evidence.source}: ${evidence.reason})`;
   }

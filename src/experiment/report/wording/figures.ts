@@ -1,4 +1,4 @@
-import { formatElapsed } from '../../../util/text.ts';
+import { formatElapsed, pluralize } from '../../../util/text.ts';
 import type { ScenarioFigures } from '../../verdict/measure.ts';
 
 /** A column of the table that the terminal and the HTML report show. */
@@ -11,11 +11,12 @@ export interface FigureColumn {
 const formatShare = (part?: number, total?: number) =>
   part === undefined || total === undefined ? '' : `${part} of ${total}`;
 
+const formatDuration = (ms?: number) => (ms === undefined ? '' : formatElapsed(ms));
+
 export const figureColumns = {
-  downtime: {
-    title: 'downtime',
-    format: ({ downtimeMs }) => (downtimeMs === undefined ? '' : formatElapsed(downtimeMs)),
-  },
+  downtime: { title: 'downtime', format: ({ downtimeMs }) => formatDuration(downtimeMs) },
+  stream: { title: 'stream', format: ({ stream = '' }) => stream },
+  totalDowntime: { title: 'total downtime', format: ({ totalDowntimeMs }) => formatDuration(totalDowntimeMs) },
   failedRequests: {
     title: 'failed requests',
     format: (figures) => formatShare(figures.failedRequests, figures.requests),
@@ -25,3 +26,25 @@ export const figureColumns = {
     format: (figures) => formatShare(figures.lostWrites, figures.acknowledgedWrites),
   },
 } as const satisfies Record<string, FigureColumn>;
+
+/** Formats the longest outage as `9.9 s`, or as `9.9 s (writes)` if there are several streams. */
+export const formatLongestDowntime = ({ downtimeMs, stream }: ScenarioFigures): string =>
+  formatDuration(downtimeMs) + (stream === undefined ? '' : ` (${stream})`);
+
+/** Describes the total downtime if it is at least a second and a tenth more than the longest outage. */
+export function describeTotalDowntime({ downtimeMs = 0, totalDowntimeMs = 0 }: ScenarioFigures): string | undefined {
+  if (totalDowntimeMs - downtimeMs < Math.max(1000, downtimeMs / 10)) return undefined;
+  return `${formatElapsed(totalDowntimeMs)} of downtime in total`;
+}
+
+/** Summarises figures in one sentence. Returns undefined if nothing was measured. */
+export function summarizeFigures(figures: ScenarioFigures): string | undefined {
+  const { downtimeMs, requests, failedRequests = 0 } = figures;
+  if (downtimeMs === undefined) return undefined;
+  const parts = [
+    requests === undefined ? undefined : `${failedRequests} of ${pluralize(requests, 'request')} failed`,
+    `the longest outage was ${formatLongestDowntime(figures)}`,
+    describeTotalDowntime(figures),
+  ];
+  return parts.filter((part) => part !== undefined).join('; ');
+}

@@ -1,7 +1,6 @@
 import type { FaultHistory } from '../../history/fault-history.ts';
-import { checkHistory } from '../../verdict/checkers/all.ts';
-import type { FailureEvidence } from '../../history/evidence.ts';
-import { groupIntoFailures, type ScenarioFinding } from '../../verdict/findings.ts';
+import { type FailureEvidence, isConclusive } from '../../history/evidence.ts';
+import { type ScenarioFinding, findScenarioFindings } from '../../verdict/findings.ts';
 import {
   isPlacementViolation,
   isRequestViolation,
@@ -9,7 +8,8 @@ import {
   violationCategories,
 } from '../../history/violation.ts';
 import { describeEvidence, isConfigurationPath } from './evidence.ts';
-import { describeViolation } from './violations.ts';
+import { describeViolation, describeWriteLoss } from './violations.ts';
+import type { PolicySettings } from '../../history/record.ts';
 
 const phasePrefixes = { setup: 'before any fault, ', fault: '', recovery: 'after the fault was cleared, ' };
 
@@ -24,13 +24,11 @@ export function describeFinding({ violation }: ScenarioFinding): string {
   return `${hasPrefix ? phasePrefixes[violation.phase] : ''}${describeViolation(violation)}`;
 }
 
-/** Whether evidence shows why something failed, rather than something that is merely unusual. */
 function isDirect(evidence: FailureEvidence, violation: Violation): boolean {
   // The server is working if it is one of two leaders, or answers some requests. Its log is then about something else.
   const isServerWorking =
     violationCategories[violation.type] === 'exclusivity' || violation.type === 'failing-requests';
-  if (evidence.type === 'log') return !isServerWorking;
-  return evidence.type !== 'files' && evidence.type !== 'unavailable';
+  return evidence.type === 'log' ? !isServerWorking : isConclusive(evidence);
 }
 
 /** Lists a finding's circumstantial evidence, the most telling first. */
@@ -55,6 +53,7 @@ export function describeCauses({ violation, related, evidence }: ScenarioFinding
   others.delete(describeViolation(violation));
   const causes = new Set([
     ...(isRequestViolation(violation) && violation.error ? [`client error: ${violation.error}`] : []),
+    ...(violation.type === 'lost-writes' ? (violation.losses ?? []).slice(0, maxRelated).map(describeWriteLoss) : []),
     ...('reasons' in violation ? violation.reasons : []),
     ...[...others].slice(0, maxRelated),
     ...evidence.filter((item) => isDirect(item, violation)).map(describeEvidence),
@@ -62,23 +61,34 @@ export function describeCauses({ violation, related, evidence }: ScenarioFinding
   return causes.size === 0 && violation.type === 'unreachable' ? [violation.reason] : [...causes];
 }
 
-/** A verdict on a single history, with no exemptions applied. `message` is empty if it passed. */
+/** The verdict on a single history, with one line for each finding. */
 export interface HistoryVerdict {
   readonly verdict: 'passed' | 'failed' | 'unknown';
+  /** The failures. Empty if it passed. */
   readonly message: string;
+  readonly warnings: readonly string[];
 }
 
-/** Summarises a history in one line, for commands other than `lab check`. */
-export function summarizeHistory(history: FaultHistory): HistoryVerdict {
-  const findings = groupIntoFailures(checkHistory(history), [history]);
-  if (findings.length === 0) return { verdict: 'passed', message: '' };
-  // The phase is meaningless in a health check that no fault follows.
-  const describe = (finding: ScenarioFinding) =>
-    history.rule ? describeFinding(finding) : describeViolation(finding.violation);
-  return {
-    verdict: findings.some(({ severity }) => severity === 'failed') ? 'failed' : 'unknown',
-    message: findings
-      .flatMap((finding) => [describe(finding), ...describeCauses(finding), ...describeContext(finding)])
-      .join('; '),
+/**
+ * Judges one history, which may be unfinished, by the rules of `lab check`.
+ * @param scenario - selects the exemptions that are limited to one scenario
+ */
+export function summarizeHistory(
+  history: FaultHistory,
+  policy: PolicySettings = { exemptions: [], packagedAgentIds: [] },
+  scenario = '',
+): HistoryVerdict {
+  const findings = findScenarioFindings({ scenario, histories: [history] }, policy);
+  const describe = (finding: ScenarioFinding) => {
+    // The phase is meaningless in a health check that no fault follows.
+    const symptom = history.rule ? describeFinding(finding) : describeViolation(finding.violation);
+    return [symptom, ...describeCauses(finding), ...describeContext(finding), finding.exemption ?? []]
+      .flat()
+      .join('; ');
   };
+  const failures = findings.filter(({ severity }) => severity !== 'warning');
+  const warnings = [...new Set(findings.filter(({ severity }) => severity === 'warning').map(describe))];
+  if (failures.length === 0) return { verdict: 'passed', message: '', warnings };
+  const verdict = failures.some(({ severity }) => severity === 'failed') ? 'failed' : 'unknown';
+  return { verdict, message: failures.map(describe).join('; '), warnings };
 }

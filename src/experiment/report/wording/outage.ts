@@ -1,9 +1,17 @@
 import { formatElapsed, joinWithAnd } from '../../../util/text.ts';
-import { actionsByState, type LoggedClusterEvent } from '../../history/events.ts';
-import { getOutagePhases, listScenarioOutages, outlastsFault } from '../../verdict/measure.ts';
-import { findPhaseBoundaries, type OutagePhases } from '../../verdict/outage-phases.ts';
+import type { LoggedClusterEvent, LoggedAction } from '../../history/events.ts';
+import { listScenarioOutages } from '../../verdict/measure.ts';
+import {
+  outlastsFault,
+  type OutagePhases,
+  type OutageExplanation,
+  type ExplainedOutage,
+  explainOutage,
+} from '../../verdict/outage-phases.ts';
 import type { ScenarioRecord } from '../../history/record.ts';
 import type { FailoverSettings } from '../../history/cluster-state.ts';
+import { sortByDuration, getDurationMs } from '../../../util/time-span.ts';
+import { countOutageRequests } from '../../verdict/outages.ts';
 
 /** Where the time of a scenario's longest outage went. */
 export interface OutageBreakdown {
@@ -13,7 +21,7 @@ export interface OutageBreakdown {
   readonly caveat?: string;
 }
 
-const phaseNames = { detectMs: 'detection', fenceMs: 'fencing', startMs: 'start' } as const;
+const phaseNames = { detectMs: 'detection', stopMs: 'stop', fenceMs: 'fencing', startMs: 'start' } as const;
 
 function explainDetection({ tokenMs, consensusMs, monitorMs }: FailoverSettings, event?: LoggedClusterEvent) {
   if (event?.resource === undefined) return `token ${formatElapsed(tokenMs)}, consensus ${formatElapsed(consensusMs)}`;
@@ -27,38 +35,42 @@ function explainFencing({ labFenceDelayMs }: FailoverSettings, event?: LoggedClu
   return delayMs ? `lab's fence device, pcmk_delay_base ${formatElapsed(delayMs)}` : "lab's fence device";
 }
 
-/** Names the values that `lab` chose and that an outage's phases depend on. */
-function describeCaveat(settings: FailoverSettings, phases: OutagePhases, detection?: LoggedClusterEvent) {
-  const chosen = [
-    ...(phases.detectMs && detection?.state === 'lost' ? settings.defaultKeys : []),
-    ...(phases.fenceMs && settings.labFenceDelayMs ? ['the fence device'] : []),
-  ];
-  return chosen.length > 0 ? `lab chose ${joinWithAnd(chosen)}, so production would differ` : undefined;
+/** Names the values that `lab` chose, and the phases that depend on them. */
+function describeCaveat(settings: FailoverSettings, { phases, detection }: OutageExplanation): string | undefined {
+  const keys = phases.detectMs && detection?.state === 'lost' ? settings.defaultKeys : [];
+  const devices = phases.fenceMs && settings.labFenceDelayMs ? ['the fence device'] : [];
+  const affected = [...(keys.length > 0 ? ['detection'] : []), ...(devices.length > 0 ? ['fencing'] : [])];
+  if (affected.length === 0) return undefined;
+  return `lab chose ${joinWithAnd([...keys, ...devices])}, so ${joinWithAnd(affected)} would differ in production`;
 }
 
-/** No setting controls this phase, so name the agent action that took longest. */
-function explainStart(events: readonly LoggedClusterEvent[], end: number): string | undefined {
-  const actions = events.flatMap(({ at, guest, resource = '', state }, n) => {
-    const action = actionsByState[state];
-    const next = events.slice(n + 1).find((event) => event.guest === guest && event.resource === resource);
-    return action === undefined ? [] : { name: `${resource} ${action}`, ms: (next?.at ?? end) - at };
-  });
-  const [slowest] = actions.toSorted((a, b) => b.ms - a.ms);
-  return slowest && `slowest action: ${slowest.name}, ${formatElapsed(slowest.ms)}`;
+/** No setting controls how long the agents take, so name the action that took longest. */
+function explainActions(actions: readonly LoggedAction[], end: number): string | undefined {
+  const [slowest] = sortByDuration(actions.map((action) => ({ ...action, to: action.to ?? end })));
+  return slowest && `slowest action: ${slowest.resource} ${slowest.action}, ${formatElapsed(getDurationMs(slowest))}`;
+}
+
+/** Explains a start phase that was mostly spent with some requests succeeding. */
+function explainUnsteadiness({ gaps, to, stream }: ExplainedOutage, startMs = 0): string | undefined {
+  const from = Math.max(gaps[0]?.to ?? to, to - startMs);
+  if (to - from <= startMs / 2) return undefined;
+  const { failed, requests } = countOutageRequests(stream, { from, to });
+  return `${failed} of ${requests} requests still failed after the first response`;
 }
 
 /** Describes the phases of a scenario's longest outage, and the setting behind the longest phase. */
 export function describeOutage(record: ScenarioRecord): OutageBreakdown {
   const [outage] = listScenarioOutages(record);
   if (outage && outlastsFault(outage)) return { breakdown: 'the service did not recover until the fault was cleared' };
-  const phases = outage && getOutagePhases(outage);
+  const explanation = outage && explainOutage(outage);
   const { settings } = record;
-  if (!outage?.history.rule || !phases || !settings) return {};
-  const { detection, fencing } = findPhaseBoundaries(outage.history.rule, outage.events);
+  if (!outage || !explanation || !settings) return {};
+  const { phases, detection, stops, fencing, starts } = explanation;
   const explanations = {
     detectMs: explainDetection(settings, detection),
+    stopMs: explainActions(stops, fencing?.at ?? outage.to),
     fenceMs: explainFencing(settings, fencing),
-    startMs: explainStart(outage.events, outage.to),
+    startMs: explainUnsteadiness(outage, phases.startMs) ?? explainActions(starts, outage.to),
   };
   const keys = (Object.keys(phaseNames) as (keyof OutagePhases)[]).filter((key) => phases[key] !== undefined);
   const [longest = 'startMs'] = keys.toSorted((a, b) => (phases[b] ?? 0) - (phases[a] ?? 0));
@@ -67,5 +79,5 @@ export function describeOutage(record: ScenarioRecord): OutageBreakdown {
     const phase = `${phaseNames[key]} ${formatElapsed(phases[key] ?? 0)}`;
     return key === longest && setting !== undefined ? `${phase} (${setting})` : phase;
   });
-  return { breakdown: parts.join(', '), caveat: describeCaveat(settings, phases, detection) };
+  return { breakdown: parts.join(', '), caveat: describeCaveat(settings, explanation) };
 }

@@ -1,4 +1,4 @@
-import type { FailureEvidence } from '../../history/evidence.ts';
+import { type FailureEvidence, isConclusive } from '../../history/evidence.ts';
 import { computeFailoverMs } from '../../verdict/fault-reaction.ts';
 import type { ScenarioFinding } from '../../verdict/findings.ts';
 import { measureScenario, type ScenarioFigures } from '../../verdict/measure.ts';
@@ -58,7 +58,7 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;
-  if (type === 'lost-writes' && evidence.length === 0)
+  if (type === 'lost-writes' && !evidence.some(isConclusive))
     return `acknowledge writes only once they are on shared or replicated storage; ${describeAcceptance(type)}`;
   if (type === 'split-brain' && phase === 'fault' && !persists && record.histories?.[0]?.fences === false)
     return describeAcceptance(type);

@@ -1,5 +1,5 @@
 import { formatElapsed, joinWithAnd, pluralize } from '../../../util/text.ts';
-import type { Violation } from '../../history/violation.ts';
+import type { Violation, WriteLoss } from '../../history/violation.ts';
 import type { ActiveState } from '../../history/cluster-state.ts';
 
 const stateAdjectives: Readonly<Record<ActiveState, string>> = {
@@ -31,8 +31,26 @@ function describeMismatch(violation: Violation<'state-mismatch'>): string {
   return `the cluster reports that ${describePlacement({ ...violation, nodes: reportedNodes })}, but it is not`;
 }
 
-function describeErrorRate({ failed, requests, ms }: Violation<'failing-requests' | 'faulty-node-errors'>): string {
-  return `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %) over ${formatElapsed(ms)}`;
+function describeDowntime({ ms, limitMs, stream, endpoints }: Violation<'downtime'>): string {
+  const ofClients = stream ? `clients could not ${stream === 'reads' ? 'read' : 'write'}` : 'clients got no response';
+  const problem = endpoints ? `${joinWithAnd(endpoints)} accepted no connection` : ofClients;
+  return `${problem} for ${formatElapsed(ms)} (limit: ${formatElapsed(limitMs)})`;
+}
+
+function describeFailingRequests(violation: Violation<'failing-requests' | 'faulty-node-errors'>): string {
+  const { type, phase, stream = 'requests', failed, requests, ms } = violation;
+  const subject = stream.includes(':') ? `connections to ${stream}` : stream;
+  const afterFailover = phase === 'fault' ? ' after the failover' : '';
+  const when = type === 'faulty-node-errors' ? ' while clients could choose the faulty node' : afterFailover;
+  const rate = `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %)`;
+  return `${subject} kept failing${when}: ${rate} over ${formatElapsed(ms)}`;
+}
+
+/** Says which node acknowledged lost writes, and which lacked them. */
+export function describeWriteLoss({ count, acknowledgedBy, missingFrom }: WriteLoss): string {
+  const acknowledged = `${acknowledgedBy} acknowledged ${pluralize(count, 'write')}`;
+  if (missingFrom === undefined) return `${acknowledged} that a later read lacked`;
+  return `${acknowledged} that ${missingFrom === acknowledgedBy ? 'it later' : missingFrom} lacked`;
 }
 
 function describeStaleLeader({ resource, node, ms, writes }: Violation<'stale-leader'>): string {
@@ -79,15 +97,11 @@ export function describeViolation(violation: Violation): string {
       return `${pluralize(violation.count, 'write')} stored more than once`;
     case 'read-failed':
       return `the read client keeps failing${violation.movedTo ? ` after failover to ${violation.movedTo}` : ''}`;
-    case 'downtime': {
-      const ofClients = violation.isReadOnly ? 'clients could not write' : 'clients got no response';
-      const problem = violation.endpoints ? `${joinWithAnd(violation.endpoints)} accepted no connection` : ofClients;
-      return `${problem} for ${formatElapsed(violation.ms)} (limit: ${formatElapsed(violation.limitMs)})`;
-    }
+    case 'downtime':
+      return describeDowntime(violation);
     case 'failing-requests':
-      return `requests kept failing after the failover: ${describeErrorRate(violation)}`;
     case 'faulty-node-errors':
-      return `requests kept failing while clients could choose the faulty node: ${describeErrorRate(violation)}`;
+      return describeFailingRequests(violation);
     case 'stale-leader':
       return describeStaleLeader(violation);
     case 'concurrent-writers':

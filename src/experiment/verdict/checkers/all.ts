@@ -1,14 +1,17 @@
 import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
 import type { ScenarioPhase, Violation } from '../../history/violation.ts';
-import { checkClientHistory, checkClientRead, checkProbeHistory } from './clients.ts';
 import { checkConvergence } from './convergence.ts';
 import { checkFailback } from './failback.ts';
 import { checkFailedActions } from './failed-actions.ts';
-import { checkFailingRequests } from './failing-requests.ts';
 import { checkFaultEffect } from './fault-effect.ts';
 import { checkRecoveryAction } from './recovery-actions.ts';
 import { checkExclusivity } from './stale-leader.ts';
 import { checkUnexpectedFencing } from './unexpected-fencing.ts';
+import { checkClientRead, checkMeasurement } from './client-reads.ts';
+import { checkLostWrites } from './lost-writes.ts';
+import { checkDuplicateWrites } from './duplicate-writes.ts';
+import { checkConcurrentWriters } from './concurrent-writers.ts';
+import { checkAvailability } from './availability.ts';
 
 /** Every checker sees every period, whatever the others have found. To add one, create its file and list it here. */
 const periodCheckers = [
@@ -20,6 +23,15 @@ const periodCheckers = [
   checkClientRead,
   checkFaultEffect,
   checkFailback,
+];
+
+/** The checkers for the requests of the clients or the probe. */
+const requestCheckers = [
+  checkLostWrites,
+  checkDuplicateWrites,
+  checkConcurrentWriters,
+  checkAvailability,
+  checkMeasurement,
 ];
 
 export function getScenarioPhase({ after }: ObservationPeriod): ScenarioPhase {
@@ -34,14 +46,12 @@ export const checkPeriod = (history: FaultHistory, period: ObservationPeriod): r
     .map((violation) => ({ ...violation, phase: getScenarioPhase(period) }));
 
 /** Returns the violations that the clients or the probe saw. */
-export const checkRequests = (history: FaultHistory): readonly Violation[] => [
-  ...(history.clients ? checkClientHistory(history.clients) : []),
-  ...checkFailingRequests(history),
-  ...(history.probe ? checkProbeHistory(history.probe) : []),
-];
+export const checkRequests = (history: FaultHistory): readonly Violation[] =>
+  requestCheckers.flatMap((check) => check(history));
 
 /** Returns every violation in a history: those of each period in order, then those that the clients saw. */
 export function checkHistory(history: FaultHistory): readonly Violation[] {
-  if (history.periods.length === 0) return [{ type: 'inconclusive', detail: 'nothing was recorded' }];
+  if (history.periods.length === 0 && !history.clients)
+    return [{ type: 'inconclusive', detail: 'nothing was recorded' }];
   return [...history.periods.flatMap((period) => checkPeriod(history, period)), ...checkRequests(history)];
 }

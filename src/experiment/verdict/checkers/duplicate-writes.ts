@@ -1,5 +1,6 @@
-import type { HistoryChecker } from '../../run/experiment.ts';
 import { type ClientOperation, listSuccessfulReads } from '../../history/requests.ts';
+import type { FaultHistory } from '../../history/fault-history.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /** Returns the values that appear more than once in a single read. */
 export function findDuplicateValues(operations: readonly ClientOperation[]): readonly number[] {
@@ -14,10 +15,8 @@ export function findDuplicateValues(operations: readonly ClientOperation[]): rea
   return [...duplicates];
 }
 
-/** Checks that the service stores each write only once. */
-export const duplicateWritesChecker: HistoryChecker = (operations) => {
-  const duplicates = findDuplicateValues(operations);
-  return duplicates.length > 0
-    ? [`duplicate writes (values written once but stored more than once): ${duplicates.slice(0, 5).join(', ')}`]
-    : [];
-};
+/** Checks that the service stored each write only once. */
+export function checkDuplicateWrites({ clients }: FaultHistory): readonly Violation[] {
+  const count = findDuplicateValues(clients?.operations ?? []).length;
+  return count > 0 ? [{ type: 'duplicate-writes', count }] : [];
+}

@@ -1,5 +1,5 @@
 import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
-import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../history/samples.ts';
+import { listGuestsHoldingResource, listGuestsThatLostPower, getFaultPeriod } from '../../history/samples.ts';
 import type { Violation } from '../../history/violation.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { Violation } from '../../history/violation.ts';
  * With Pacemaker, the configuration check reports this risk together with its cause.
  */
 export function checkFailback(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {
-  const afterFailover = history.periods.find(({ after }) => after === 'fault')?.samples.at(-1);
+  const afterFailover = getFaultPeriod(history)?.samples.at(-1);
   const last = period.samples.at(-1);
   if (history.fences || period !== history.periods.at(-1) || !afterFailover || !last) return [];
   return history.expectations.flatMap(({ id }) => {

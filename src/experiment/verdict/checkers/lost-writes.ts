@@ -1,6 +1,8 @@
-import { pluralize, formatElapsed } from '../../../util/text.ts';
-import type { HistoryChecker } from '../../run/experiment.ts';
-import { type ClientOperation, listSuccessfulReads, listAcknowledgedWrites } from '../../history/requests.ts';
+import { type ClientHistory, listSuccessfulReads, listAcknowledgedWrites } from '../../history/requests.ts';
+import type { FaultHistory } from '../../history/fault-history.ts';
+import { listServiceResourceIds } from '../../history/expectation.ts';
+import { listGuestsHoldingResource } from '../../history/samples.ts';
+import type { WriteLoss, Violation } from '../../history/violation.ts';
 
 /** An acknowledged write that is missing from a later read. Times are in milliseconds since the clients started. */
 export interface LostWrite {
@@ -13,9 +15,13 @@ export interface LostWrite {
 }
 
 /** Finds lost writes. Every read must return all writes that were acknowledged before it started. */
-export function findLostWrites(operations: readonly ClientOperation[]): readonly LostWrite[] {
+export function findLostWrites({
+  operations,
+  earlierWrites = [],
+}: Pick<ClientHistory, 'operations' | 'earlierWrites'>): readonly LostWrite[] {
   const reads = listSuccessfulReads(operations).map(({ from, numbers }) => ({ from, numbers: new Set(numbers) }));
-  return listAcknowledgedWrites(operations).flatMap(({ numbers, to, instance }) =>
+  const writes = [{ numbers: earlierWrites, to: -Infinity, instance: '' }, ...listAcknowledgedWrites(operations)];
+  return writes.flatMap(({ numbers, to, instance }) =>
     numbers.flatMap((number) => {
       const read = reads.find((candidate) => to < candidate.from && !candidate.numbers.has(number));
       return read ? [{ number, to, instance, readFrom: read.from }] : [];
@@ -23,14 +29,54 @@ export function findLostWrites(operations: readonly ClientOperation[]): readonly
   );
 }
 
-/** Checks that the service retains every acknowledged write. */
-export const lostWritesChecker: HistoryChecker = (operations) => {
-  const lost = findLostWrites(operations);
-  const [first] = lost;
-  if (!first) return [];
-  const { number, to, readFrom } = first;
-  const example =
-    `value ${number} was acknowledged ${formatElapsed(to)} into the test ` +
-    `but was missing from a read at ${formatElapsed(readFrom)}`;
-  return [`${pluralize(lost.length, 'acknowledged write')} lost: ${example}`];
-};
+/** Counts the acknowledged writes that are missing from the last read, and those missing only from earlier ones. */
+export function countLostWrites(clients: ClientHistory): { count: number; staleCount: number } {
+  const missing = findLostWrites(clients);
+  const surviving = new Set(listSuccessfulReads(clients.operations).at(-1)?.numbers);
+  const count = missing.filter(({ number }) => !surviving.has(number)).length;
+  return { count, staleCount: missing.length - count };
+}
+
+/**
+ * Returns the node that served the clients at each sample in which one did: the virtual IP's, or else the primary's.
+ * It is undefined during a split-brain.
+ */
+function listServingNodes({ rule, expectations, periods }: FaultHistory) {
+  const serviceIds = rule?.affectedResources.flatMap((id) => listServiceResourceIds(id, expectations)) ?? [];
+  const singles = expectations.filter(({ id, isSingle }) => isSingle && serviceIds.includes(id));
+  const { id = '' } = singles.find((expectation) => expectation.with !== undefined) ?? singles[0] ?? {};
+  return periods
+    .flatMap(({ samples }) => samples)
+    .flatMap((sample) => {
+      const [node, other] = listGuestsHoldingResource(sample, id);
+      return node === undefined ? [] : { at: sample.at, node: other === undefined ? node : undefined };
+    });
+}
+
+/** Groups the lost writes by the node that acknowledged them and the node that lacked them, the largest group first. */
+function listWriteLosses(history: FaultHistory, clients: ClientHistory): readonly WriteLoss[] {
+  const serving = listServingNodes(history);
+  const findNodeBefore = (ms: number) => (serving.findLast(({ at }) => at <= clients.began + ms) ?? serving[0])?.node;
+  const findNodeAfter = (ms: number) => (serving.find(({ at }) => at >= clients.began + ms) ?? serving.at(-1))?.node;
+  const losses = new Map<string, WriteLoss>();
+  for (const { to, instance, readFrom } of findLostWrites(clients).filter((write) => Number.isFinite(write.to))) {
+    const missingFrom = findNodeAfter(readFrom);
+    // If the service moved between two samples, the write went to whichever node does not lack it.
+    const node = findNodeBefore(to) === missingFrom ? findNodeAfter(to) : findNodeBefore(to);
+    const acknowledgedBy = node ?? instance;
+    const key = JSON.stringify([acknowledgedBy, missingFrom]);
+    if (acknowledgedBy !== '')
+      losses.set(key, { count: (losses.get(key)?.count ?? 0) + 1, acknowledgedBy, missingFrom });
+  }
+  return [...losses.values()].sort((a, b) => b.count - a.count);
+}
+
+/** Checks that every read returned all the writes that were acknowledged before it. */
+export function checkLostWrites(history: FaultHistory): readonly Violation[] {
+  const { clients } = history;
+  if (!clients) return [];
+  const { count, staleCount } = countLostWrites(clients);
+  if (count + staleCount === 0) return [];
+  const acknowledged = listAcknowledgedWrites(clients.operations).length + (clients.earlierWrites?.length ?? 0);
+  return [{ type: 'lost-writes', count, staleCount, acknowledged, losses: listWriteLosses(history, clients) }];
+}

@@ -2,8 +2,10 @@ import { listAcknowledgedWrites } from '../../history/requests.ts';
 import type { ClusterSample, FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
 import { listGuestsHoldingResource, listGuestsThatLostPower } from '../../history/samples.ts';
 import type { Violation } from '../../history/violation.ts';
-import { checkClientData } from './clients.ts';
 import { checkSplitBrain, findSplitBrains } from './split-brain.ts';
+import { checkLostWrites } from './lost-writes.ts';
+import { checkDuplicateWrites } from './duplicate-writes.ts';
+import { checkConcurrentWriters } from './concurrent-writers.ts';
 
 /**
  * Recognises a split-brain that is only a stale claim. An isolated Raft leader believes that it leads until a timer
@@ -15,7 +17,8 @@ function toStaleLeader(
   { resource, state, nodes }: Violation<'split-brain'>,
 ): Violation | undefined {
   const { clients } = history;
-  if (state !== 'has a leader' || after !== 'fault' || (clients && checkClientData(clients).length > 0))
+  if (state !== 'has a leader' || after !== 'fault') return undefined;
+  if ([checkLostWrites, checkDuplicateWrites, checkConcurrentWriters].some((check) => check(history).length > 0))
     return undefined;
   const isSplit = (sample: ClusterSample) =>
     findSplitBrains(history, sample).some((item) => item.resource === resource);

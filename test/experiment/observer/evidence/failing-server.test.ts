@@ -19,6 +19,7 @@ test('identifies a server by its units, agents, paths and programs, but not its 
   ).toEqual({
     units: ['proxy-server.service'],
     keywords: ['proxy', 'cache', 'redis', 'valkey', 'httpd'],
+    programs: ['httpd'],
     paths: ['/etc/valkey/main.conf'],
   });
 });

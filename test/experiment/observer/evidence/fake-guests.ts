@@ -7,6 +7,7 @@ export const failingNginx: FailingServer = {
   node: 'b',
   workingNode: 'a',
   units: ['nginx.service'],
+  programs: ['nginx'],
   keywords: ['nginx'],
   paths: [],
 };

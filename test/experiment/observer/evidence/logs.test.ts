@@ -44,13 +44,10 @@ test.for<[string, string, string]>([
   expect(await readLogEvidence(guests, failingNginx, [], 5000)).toEqual([{ type: 'log', node: 'b', line: quoted }]);
 });
 
-test('redacts secrets in the journal and in log files', async () => {
-  const guests = fakeGuests(
-    ({ line }) => `${line.startsWith('journalctl') ? '' : '==> /var/log/x <==\n'}invalid password=hunter2`,
-  );
+test('finds a server without a unit in the journal by its name', async () => {
+  const guests = fakeGuests(({ line }) => (line.includes('--identifier=nginx') ? 'cannot bind' : ''));
 
-  expect(await readLogEvidence(guests, { ...failingNginx, workingNode: undefined }, [])).toMatchObject([
-    { file: undefined, line: 'invalid password=(secret)' },
-    { file: '/var/log/x', line: 'invalid password=(secret)' },
+  expect(await readLogEvidence(guests, { ...failingNginx, units: [], workingNode: undefined }, [])).toEqual([
+    { type: 'log', node: 'b', line: 'cannot bind' },
   ]);
 });

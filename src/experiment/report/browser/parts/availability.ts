@@ -12,12 +12,12 @@ export const drawAvailability: ChartPartRenderer = ({ judged }, scale, top) => {
   const bounds = { y: top, height: 15 };
   const shapes = judged.flatMap((scenario) => {
     const { measured = [], outages = [], partial = [] } = scenario.availability ?? {};
-    const segments = [
-      ...partial.map((span) => ({ ...span, ...partialOutage })),
-      ...listOutageSegments(scenario),
-      ...outages.slice(1).map(toOutageSegment),
-    ];
-    const labels = segments
+    const [longest = { from: 0, to: 0 }, ...others] = outages;
+    // Another stream's outage usually coincides with the longest one, which is drawn over it.
+    const lesser = others.map(toOutageSegment);
+    const main = [...listOutageSegments(scenario), ...partial.map((span) => ({ ...span, ...partialOutage }))];
+    const segments = [...lesser, ...main];
+    const labels = [...lesser.filter(({ from, to }) => to <= longest.from || from >= longest.to), ...main]
       .filter(({ from, to, title }) => scale.x(to) - scale.x(from) > measureTextWidth(title) + 14)
       .map(({ from, title, isDark }) =>
         createSvgText(scale.x(from) + 4, top + 11, title, isDark ? { fill: '#fff' } : {}),

@@ -1,6 +1,5 @@
 import type { ExperimentRunner } from '../run/experiment.ts';
-import { isFailingVerdict } from '../report/data.ts';
-import { getFirstFaultTime, listMeasuredSpans, listPartialOutages, listScenarioOutages } from '../verdict/measure.ts';
+import { getFirstFaultTime, listMeasuredSpans, listScenarioOutages } from '../verdict/measure.ts';
 import type { ScenarioOutcome } from '../verdict/policy.ts';
 import { figureColumns } from '../report/wording/figures.ts';
 import { formatScenarioResult, type ScenarioResult, toScenarioResults } from '../report/wording/results.ts';
@@ -21,12 +20,18 @@ export function addOutcomeToReport(
   const failedAt = failedPeriod?.samples.at(-1)?.at;
   const results = toScenarioResults(outcome);
   const faultAt = getFirstFaultTime(record);
-  const outages = listScenarioOutages(record).map((outage) => ({ from: outage.from, to: outage.to }));
-  const availability = { measured: listMeasuredSpans(record), outages, partial: listPartialOutages(record) };
+  const outages = listScenarioOutages(record);
+  const availability = {
+    measured: listMeasuredSpans(record),
+    outages: outages.map((outage) => ({ from: outage.from, to: outage.to })),
+    partial: outages
+      .slice(0, 1)
+      .flatMap(({ gaps: [first, second], to: end }) => (first && second ? { from: first.to, to: end } : [])),
+  };
   for (const result of results) {
-    const { verdict, downtimeMs, phases, breakdown, caveat } = result;
+    const { verdict, downtimeMs, stream, totalDowntimeMs, phases, breakdown, caveat } = result;
     const cells = Object.fromEntries(Object.values(figureColumns).map(({ title, format }) => [title, format(result)]));
-    const figures = { downtimeMs, phases, breakdown, caveat, cells };
+    const figures = { downtimeMs, stream, totalDowntimeMs, phases, breakdown, caveat, cells };
     runner.recordVerdict({
       from,
       to,
@@ -41,7 +46,3 @@ export function addOutcomeToReport(
   }
   return results;
 }
-
-/** Returns the messages for the headline of an HTML report. */
-export const listFailureMessages = (results: readonly ScenarioResult[]): readonly string[] =>
-  results.filter(({ verdict }) => isFailingVerdict(verdict)).map(({ message }) => message);

@@ -1,24 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { findTypicalError, getClientEpoch, selectMeasuredRequests } from '../../../src/experiment/verdict/requests.ts';
-import { readOperation } from '../client-operations.ts';
-import { buildPowerLoss, buildWrites } from './measured-record.ts';
+import { buildWrites } from './measured-record.ts';
 import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
-
-test('writes measure the downtime, and reads do only if there are no writes', () => {
-  const writes = buildWrites('.X');
-  const read = readOperation(300);
-
-  expect(selectMeasuredRequests([...writes, read])).toEqual(writes);
-  expect(selectMeasuredRequests([read])).toEqual([read]);
-});
-
-test('in a recording of version 2.0, the first request ends when the observation starts', () => {
-  const history = buildPowerLoss();
-  const periods = history.periods.map((period) => ({ ...period, at: period.at + 5000 }));
-  const clients = { operations: [{ ...readOperation(0), to: 40 }], maxDowntimeMs: 60_000 };
-
-  expect(getClientEpoch({ ...history, periods }, clients) + 40).toBe(periods[0]?.at);
-});
+import { findTypicalError } from '../../../src/experiment/verdict/typical-error.ts';
 
 describe('the typical error', () => {
   /** Builds failed writes that end 100 ms apart, starting at 0. */
@@ -45,11 +28,5 @@ describe('the typical error', () => {
 
   test('is not the instance that acknowledged a write', () => {
     expect(findTypicalError(buildWrites('X..').map((write) => ({ ...write, instance: 'db1' })))).toBe('refused');
-  });
-
-  test('is read from the field "instance" in a recording of version 2.0', () => {
-    const writes = buildWrites('X').map((write) => ({ ...write, error: undefined, instance: 'refused' }));
-
-    expect(findTypicalError(writes)).toBe('refused');
   });
 });

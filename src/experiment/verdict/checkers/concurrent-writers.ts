@@ -1,6 +1,6 @@
-import { formatElapsed } from '../../../util/text.ts';
-import type { HistoryChecker } from '../../run/experiment.ts';
 import { type ClientOperation, listAcknowledgedWrites } from '../../history/requests.ts';
+import type { FaultHistory } from '../../history/fault-history.ts';
+import type { Violation } from '../../history/violation.ts';
 
 /**
  * Finds pairs of instances that were active at the same time. An instance is known to be active from its first
@@ -23,9 +23,9 @@ export function findActiveInstanceOverlaps(operations: readonly ClientOperation[
   });
 }
 
-/** Checks that only one instance of the service acknowledges writes at a time. */
-export const singleActiveChecker: HistoryChecker = (operations) =>
-  findActiveInstanceOverlaps(operations).map(
-    ({ from, names }) =>
-      `two instances (${names.join(' and ')}) were active at the same time, ${formatElapsed(from)} into the test`,
-  );
+/** Checks that only one instance of the service acknowledged writes at a time. */
+export const checkConcurrentWriters = ({ clients }: FaultHistory): readonly Violation[] =>
+  findActiveInstanceOverlaps(clients?.operations ?? []).map(({ names }) => ({
+    type: 'concurrent-writers',
+    instances: names,
+  }));

@@ -1,3 +1,6 @@
+/** The `--only` name that selects all agent scenarios. */
+export const agentScenarioGroupName = 'agents';
+
 /** The current name of each scenario that had another name in version 2.0. Version 2 must keep accepting both. */
 const currentNames: ReadonlyMap<string, string> = new Map([
   ['at-first', 'initial-health'],

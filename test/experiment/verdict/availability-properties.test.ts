@@ -1,0 +1,111 @@
+import fc from 'fast-check';
+import { beforeEach, expect, test } from 'vitest';
+import { seed, showSeedOnFailure } from '../../seed.ts';
+import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
+import { buildRecord, judgeHistory, exempt } from './records.ts';
+import {
+  type ServiceTruth,
+  listTrueOutages,
+  generateService,
+  buildGeneratedHistory,
+  limitMs,
+  generateStream,
+  type StreamTruth,
+} from './generated-history.ts';
+import { measureScenario } from '../../../src/experiment/verdict/measure.ts';
+import type { HistoryOverrides } from './scripted-history.ts';
+import { summarizeHistory } from '../../../src/experiment/report/wording/findings.ts';
+import { getScenarioName } from '../../../src/experiment/random-faults/fault-sequence.ts';
+
+const options = { seed, numRuns: 100 };
+beforeEach(showSeedOnFailure);
+
+const toRecord = (history: FaultHistory) => buildRecord('power', [], { histories: [history] });
+const failsCheck = (history: FaultHistory) => judgeHistory(history).exitCode === 1;
+
+/** Returns the true figures, and how far sampling can take each outage from its true length. */
+function getTrueFigures({ streams }: ServiceTruth) {
+  const outages = streams.flatMap(listTrueOutages);
+  const isDown = (ms: number) => outages.some(({ from, to }) => ms >= from && ms < to);
+  const downCentiseconds = Array.from({ length: 12_000 }, (_, n) => isDown(10 * n)).filter(Boolean).length;
+  // An outage in which some requests succeed can end up to five requests, or a second and one request, after its last
+  // failure.
+  const errors = streams.flatMap(({ outages: own, intervalMs, latencyMs }) =>
+    own.map(({ mode }) => latencyMs + (/^(refuses|hangs)$/.test(mode) ? intervalMs : 1000 + 5 * intervalMs)),
+  );
+  return {
+    longestMs: Math.max(0, ...outages.map(({ from, to }) => to - from)),
+    totalMs: 10 * downCentiseconds,
+    errorMs: Math.max(0, ...errors),
+    totalErrorMs: 2 * errors.reduce((sum, ms) => sum + ms, 0),
+  };
+}
+
+test('the figures match the truth', () => {
+  const property = fc.property(generateService(), (service) => {
+    const { longestMs, totalMs, errorMs, totalErrorMs } = getTrueFigures(service);
+
+    const { downtimeMs = NaN, totalDowntimeMs = NaN } = measureScenario(toRecord(buildGeneratedHistory(service)));
+
+    expect(Math.abs(downtimeMs - longestMs)).toBeLessThanOrEqual(errorMs);
+    expect(Math.abs(totalDowntimeMs - totalMs)).toBeLessThanOrEqual(totalErrorMs);
+  });
+  fc.assert(property, options);
+});
+
+test('a service fails exactly if it was down for longer than the limit', () => {
+  const property = fc.property(generateService(), (service) => {
+    const { longestMs, errorMs } = getTrueFigures(service);
+    fc.pre(Math.abs(longestMs - limitMs) > errorMs);
+
+    expect(failsCheck(buildGeneratedHistory(service))).toBe(longestMs > limitMs);
+  });
+  fc.assert(property, options);
+});
+
+test('making a request fail never improves the verdict or shortens the downtime', () => {
+  const clusters = fc.constantFrom<HistoryOverrides>({}, { fences: false }, { rule: { reaction: 'may-move' } });
+  // Failures that are far enough apart to be on the edge of steadiness.
+  const failures = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 10, maxLength: 40 });
+  const property = fc.property(generateService(), clusters, failures, fc.nat(), (service, cluster, steps, index) => {
+    const failed = steps.map((_, n) => steps.slice(0, n + 1).reduce((sum, step) => sum + step));
+    const extra = index % Math.max(...failed);
+    const build = (indexes: readonly number[]) =>
+      buildGeneratedHistory(service, (stream, n) => stream === 0 && indexes.includes(n), cluster);
+    const [before, after] = [build(failed), build([...failed, extra])];
+    const getDowntimeMs = (history: FaultHistory) => measureScenario(toRecord(history)).downtimeMs ?? NaN;
+
+    expect(Number(failsCheck(after))).toBeGreaterThanOrEqual(Number(failsCheck(before)));
+    expect(getDowntimeMs(after)).toBeGreaterThanOrEqual(getDowntimeMs(before));
+  });
+  fc.assert(property, options);
+});
+
+test('adding a healthy stream changes neither the verdict nor the downtime', () => {
+  const property = fc.property(generateService(1), generateStream(0), (service, healthy) => {
+    const judge = (streams: readonly StreamTruth[]) => {
+      const history = buildGeneratedHistory({ ...service, streams });
+      const { downtimeMs, totalDowntimeMs } = measureScenario(toRecord(history));
+      return { fails: failsCheck(history), downtimeMs, totalDowntimeMs };
+    };
+
+    expect(judge([...service.streams, healthy])).toEqual(judge(service.streams));
+  });
+  fc.assert(property, options);
+});
+
+test('one history gets one verdict from lab check, lab fault random and lab test', () => {
+  const accepted = fc.subarray([exempt('downtime'), exempt('failing-requests')]);
+  const property = fc.property(generateService(), fc.boolean(), accepted, (service, fences, exemptions) => {
+    const history = buildGeneratedHistory({ ...service, source: 'clients' }, undefined, { fences });
+    // The requests end before the fault is cleared, so `lab test` has the same reason to excuse failures.
+    const withoutFaults = { fences, expectations: [], periods: [], clients: history.clients };
+    const policy = { exemptions, packagedAgentIds: [] };
+
+    const fails = judgeHistory(history, policy).exitCode === 1;
+
+    expect(summarizeHistory(history, policy, getScenarioName('power', fences)).verdict !== 'passed').toBe(fails);
+    expect(summarizeHistory(withoutFaults, policy).verdict !== 'passed').toBe(fails);
+  });
+  fc.assert(property, options);
+});
