@@ -1,27 +1,77 @@
 import { listSandboxHosts } from '../../sandbox/host/paths.ts';
 import { killSandboxHostCommand } from '../../sandbox/host/stop.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { buildDomainFaultCommands, type Fault } from './fault.ts';
+import { type Fault, getTargetGuest, buildGuestFaultCommands, type FaultRequest, type FaultCommands } from './fault.ts';
+import { sh } from '../../model/sh.ts';
+import waitForPingLossScript from './wait-for-ping-loss.sh';
+import { getDrivers } from '../../drivers/index.ts';
 
-export const powerLossFault: Fault = {
-  usage: '<guest>',
-  description: 'power off a guest or a sandbox host, e.g. `power host2`',
-  expectedEffect: 'the cluster fences the guest and moves its resources',
-  halts: true,
-  reaction: 'moves',
-  randomArgs: [],
-  buildCommands(request) {
-    const { lab, args } = request;
-    const hostIndex = lab.hosts.findIndex(({ name }) => name === args[0]);
-    // If a guest and a host share the name, the guest takes precedence.
-    if (hostIndex < 0 || lab.guests.some(({ name }) => name === args[0]))
-      return buildDomainFaultCommands(request, 'destroy', 'start');
-    const message = `cannot power off host ${args.join(' ')}, because it is not a sandbox host`;
-    if (!lab.machine) throw invalidInput('lab fault', message, 'power it off manually');
-    const sandboxHosts = listSandboxHosts(lab);
-    // Every host is a sandbox host here. The fallback only satisfies the type checker.
-    const sandboxHost = sandboxHosts[hostIndex] ?? sandboxHosts[0];
-    // There is no `clear` command because only `lab up` can restart the host.
-    return { on: [sandboxHost.machine.name], inject: killSandboxHostCommand(sandboxHost).argv };
+/** Builds fault commands that change the state of the target guest's domain, such as `pause` and `resume`. */
+function buildDomainFaultCommands(
+  request: FaultRequest,
+  inject: 'pause' | 'destroy',
+  clear: 'resume' | 'start',
+): FaultCommands {
+  const guest = getTargetGuest(request);
+  const { argv } = getDrivers(request.lab).hypervisor;
+  return { on: [guest.host], inject: argv(inject, guest), clear: argv(clear, guest) };
+}
+
+/** The faults that stop a whole guest. */
+export const powerFaults = {
+  power: {
+    usage: '<guest>',
+    description: 'power off a guest or a sandbox host, e.g. `power host2`',
+    expectedEffect: 'the cluster fences the guest and moves its resources',
+    halts: true,
+    reaction: 'moves',
+    randomArgs: [],
+    buildCommands(request) {
+      const { lab, args } = request;
+      const hostIndex = lab.hosts.findIndex(({ name }) => name === args[0]);
+      // If a guest and a host share the name, the guest takes precedence.
+      if (hostIndex < 0 || lab.guests.some(({ name }) => name === args[0]))
+        return buildDomainFaultCommands(request, 'destroy', 'start');
+      const message = `cannot power off host ${args.join(' ')}, because it is not a sandbox host`;
+      if (!lab.machine) throw invalidInput('lab fault', message, 'power it off manually');
+      const sandboxHosts = listSandboxHosts(lab);
+      // Every host is a sandbox host here. The fallback only satisfies the type checker.
+      const sandboxHost = sandboxHosts[hostIndex] ?? sandboxHosts[0];
+      // There is no `clear` command because only `lab up` can restart the host.
+      return { on: [sandboxHost.machine.name], inject: killSandboxHostCommand(sandboxHost).argv };
+    },
   },
-};
+  pause: {
+    usage: '<guest>',
+    description: 'freeze a guest so that it stops responding without releasing any locks it holds',
+    expectedEffect: 'the cluster fences the guest',
+    halts: true,
+    reaction: 'moves',
+    randomArgs: [],
+    buildCommands: (request) => buildDomainFaultCommands(request, 'pause', 'resume'),
+  },
+  panic: {
+    usage: '<guest>',
+    requiresVm: true,
+    isPermanent: true,
+    description: 'trigger a kernel panic in a guest',
+    expectedEffect:
+      'the guest stops responding and the cluster fences it; on Xen, the host restarts the guest before it is fenced',
+    reaction: 'moves',
+    randomArgs: [],
+    // Delay the panic by three seconds so that ssh can return first. Redirect the output, or ssh would wait for it to
+    // close.
+    buildCommands(request) {
+      const { host, address } = getTargetGuest(request);
+      const effectCheck = {
+        on: host,
+        argv: sh(waitForPingLossScript, address),
+        otherwise: 'the guest is still responding',
+      };
+      return {
+        ...buildGuestFaultCommands(request, '(sleep 3; echo c > /proc/sysrq-trigger) > /dev/null 2>&1 &'),
+        effectCheck,
+      };
+    },
+  },
+} satisfies Readonly<Record<string, Fault>>;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { faultsByName } from './all.ts';
+import { faultsByName, getFaultByName } from './all.ts';
 import { type Fault, isResourceFault } from './fault.ts';
 
 /** The nodes and resources that random faults can target. */
@@ -43,8 +43,8 @@ export function pickRandomFault(
   );
   const round = Math.floor(n / kinds.length);
   const order = kinds.toSorted((a, b) => random(`round ${round} ${a}`) - random(`round ${round} ${b}`));
-  const name = assertDefined(order[n % order.length], 'a possible fault') as keyof typeof faultsByName;
-  const fault: Fault = faultsByName[name];
+  const name = assertDefined(order[n % order.length], 'a possible fault');
+  const fault = getFaultByName(name);
 
   const resource = pick(targets.resources, 'resource');
   // The last primitive of a group is usually its server.

@@ -1,12 +1,12 @@
 import { getDrivers } from '../../drivers/index.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import { type HostCommand, buildTimedFaultCommands } from '../faults/commands.ts';
-import { networkCutFault } from '../faults/cut.ts';
 import type { FaultRequest } from '../faults/fault.ts';
 import { type Guest, getGuestByName, type Lab } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import { type InvalidInputError, invalidInput } from '../../model/errors.ts';
 import type { FenceTestObserver } from './fence-test-observer.ts';
+import { getFaultByName } from '../faults/all.ts';
 
 /** The first phase of a fence test: a fault and the expected reaction. The second phase recovers with `lab up`. */
 export interface FenceScenario {
@@ -83,7 +83,7 @@ export function buildPartitionCommands(
   const request: FaultRequest = { lab, id: name, args: groups, options };
   return buildTimedFaultCommands(
     request,
-    networkCutFault.buildCommands(request),
+    getFaultByName('cut').buildCommands(request),
     maxPartitionSeconds,
     `lab fence-test: ${name}`,
   );

@@ -1,10 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentUnderTest } from '../../../src/experiment/check/agents/agent-under-test.ts';
 import type { AgentScenario } from '../../../src/experiment/check/scenario.ts';
-import { missingFilesScenario } from '../../../src/experiment/check/scenarios/agent/missing-files.ts';
-import { inactiveResourceScenario } from '../../../src/experiment/check/scenarios/agent/inactive-resource.ts';
-import { promoteDemoteScenario } from '../../../src/experiment/check/scenarios/agent/promote-demote.ts';
-import { startTwiceScenario } from '../../../src/experiment/check/scenarios/agent/start-twice.ts';
+import { lifecycleScenarios } from '../../../src/experiment/check/scenarios/agent/lifecycle.ts';
+import { promotionScenarios } from '../../../src/experiment/check/scenarios/agent/promotion.ts';
+import { obstacleScenarios } from '../../../src/experiment/check/scenarios/agent/obstacles.ts';
 
 /** The guest before the action, right after it, and 3 s later. The last entry remains in effect. */
 interface Timeline {
@@ -68,11 +67,13 @@ test.each([
   ['the old server exits slowly', ['d:10', 'd:10 d:20', 'd:20'], restarted],
   ['an old worker survives a restart', ['d:10 d:11:10', 'd:11 d:20'], restarted],
 ])('after a second start, %s', async (_, processes, expected) => {
-  expect(await runScenario(startTwiceScenario, 'start', { processes })).toBe(expected);
+  expect(await runScenario(lifecycleScenarios['start-twice'], 'start', { processes })).toBe(expected);
 });
 
 test('detects a second server after a second promote', async () => {
-  const result = await runScenario(promoteDemoteScenario, 'promote', { processes: ['d:10', 'd:10 d:20'] });
+  const result = await runScenario(promotionScenarios['promote-demote'], 'promote', {
+    processes: ['d:10', 'd:10 d:20'],
+  });
 
   expect(result).toBe(duplicated.replace('start', 'promote'));
 });
@@ -80,9 +81,14 @@ test('detects a second server after a second promote', async () => {
 const mount = 'mount /mnt';
 
 test.each([
-  ['the second start added a duplicate mount /mnt', startTwiceScenario, 'start', [[mount], [mount, mount]]],
-  ['failed: the probe must not change the guest', inactiveResourceScenario, 'probe', [[], [mount]]],
-  ['stop returned 0, but did not clean up mount /mnt', missingFilesScenario, 'stop', [[mount]]],
+  [
+    'the second start added a duplicate mount /mnt',
+    lifecycleScenarios['start-twice'],
+    'start',
+    [[mount], [mount, mount]],
+  ],
+  ['failed: the probe must not change the guest', lifecycleScenarios['inactive-resource'], 'probe', [[], [mount]]],
+  ['stop returned 0, but did not clean up mount /mnt', obstacleScenarios['missing-files'], 'stop', [[mount]]],
 ])('a later stop does not hide: %s', async (expected, scenario, action, state) => {
   expect(await runScenario(scenario, action, { state })).toContain(expected);
 });

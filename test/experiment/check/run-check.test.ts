@@ -1,9 +1,7 @@
-import { readdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parseCibWithStatus, listUserResources } from '../../../src/experiment/clusters/pacemaker/resources.ts';
 import { selectResources } from '../../../src/experiment/check/select-resources.ts';
 import { findMainProcess } from '../../../src/experiment/check/agents/processes.ts';
-import { agentScenarios } from '../../../src/experiment/check/scenarios/all.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 
 const primitive = (id: string, inner = '') =>
@@ -112,10 +110,4 @@ test.each([
   });
 
   expect(findMainProcess(processes)?.name).toBe(name);
-});
-
-test('each agent scenario has its own file', () => {
-  const files = readdirSync('src/experiment/check/scenarios/agent');
-
-  expect(Object.keys(agentScenarios).filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
 });

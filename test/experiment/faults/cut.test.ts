@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import { networkCutFault } from '../../../src/experiment/faults/cut.ts';
 import type { FaultRequest } from '../../../src/experiment/faults/fault.ts';
 import { listGuestNics } from '../../../src/config/networks.ts';
+import { getFaultByName } from '../../../src/experiment/faults/all.ts';
 
 const lab = parseLab('guests: {a: {}, b: {}, c: {}, d: {}}\nnetworks: {main: {}, ring: {}}', 'lab.yaml');
 
@@ -12,7 +12,7 @@ function listDroppedDirections(
   args: readonly string[],
   options: FaultRequest['options'] = {},
 ): string {
-  const [, table = ''] = networkCutFault.buildCommands({ lab, id: 'cut-a', args, options }).inject;
+  const [, table = ''] = getFaultByName('cut').buildCommands({ lab, id: 'cut-a', args, options }).inject;
   const rules = [...table.matchAll(/ether saddr \{(.*?)\} ether daddr \{(.*?)\} counter drop;/g)];
   const guestsIn = (macs: string) =>
     lab.guests.filter((guest) =>
@@ -38,7 +38,7 @@ test('with --one-way, the second group can still send to the first', () => {
 });
 
 test('with --one-way, ARP passes because the second group needs the replies in order to send', () => {
-  const [, table = ''] = networkCutFault.buildCommands({
+  const [, table = ''] = getFaultByName('cut').buildCommands({
     lab,
     id: 'cut-a',
     args: ['a', 'b'],
@@ -55,7 +55,7 @@ test('with --network, the other network still works', () => {
 
 test('one group’s multicast traffic does not leave through the other group’s ports', () => {
   const ports = new Map(['a', 'b', 'c'].map((name) => [name, [`${name}-main`, `${name}-ring`]]));
-  const [, table = ''] = networkCutFault.buildCommands({
+  const [, table = ''] = getFaultByName('cut').buildCommands({
     lab,
     id: 'cut-a',
     args: ['a'],
