@@ -64,3 +64,14 @@ export function formatTable(rows: readonly (readonly string[])[]): readonly stri
 
 /** Removes all digits, so that messages that differ only in timestamps, PIDs or ports compare as equal. */
 export const stripNumbers = (message: string): string => message.replace(/\d+/g, '');
+
+/** Returns the lines in `all` that are not in `others`. Duplicates are counted separately. */
+export function subtractLines(all: readonly string[], others: readonly string[]): readonly string[] {
+  const counts = new Map<string, number>();
+  for (const line of others) counts.set(line, (counts.get(line) ?? 0) + 1);
+  return all.filter((line) => {
+    const count = counts.get(line) ?? 0;
+    counts.set(line, count - 1);
+    return count <= 0;
+  });
+}

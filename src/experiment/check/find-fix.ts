@@ -4,15 +4,12 @@ import { assertDefined } from '../../util/assert-defined.ts';
 import { decodeText } from '../../model/change.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { CandidateFix } from '../clusters/inspection.ts';
-import type { ExperimentRunner } from '../run/experiment.ts';
-import { createCheckpoint, openCheckpoint } from '../run/checkpoint.ts';
-import { runExperiment } from '../run/run-experiment.ts';
-import { createTestbed } from '../run/testbed.ts';
+import { createCheckpoint } from '../run/checkpoint.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import type { ScenarioRecord, SuggestedFix } from '../history/record.ts';
 import { isPlacementViolation } from '../history/violation.ts';
 import { CheckRun, SharedCheckState, type CheckRunListener } from './check-run.ts';
-import { withClusterCopy } from './with-cluster-copy.ts';
+import { runOnClusterCopy } from './cluster-copy.ts';
 
 /* Fixes are verified on a copy of the cluster, so the user's file and cluster are never modified. */
 
@@ -76,32 +73,23 @@ const silentListener: CheckRunListener = {
  */
 async function tryFix(run: CheckRun, fix: CandidateFix, scenario: string, rerunOn: Rerun): Promise<string | undefined> {
   run.listener.onProgress(`testing the fix "${fix.message}" on a copy of the cluster`);
+  const worker = assertDefined(run.shared.fixTestLab, 'a spare cluster');
+  const name = `check/fix-${[...run.shared.fixAttempts.keys()].indexOf(fix) + 1}`;
+  const unreported = { listener: silentListener, shared: new SharedCheckState(), isRecordOnly: true } as const;
   let hasPassed = false as boolean;
   try {
     // A cluster that was never healthy has no snapshot yet.
-    const { name } = assertDefined(
-      (run.checkpoint ??= await createCheckpoint(run.tested, 'check', false)),
-      'a snapshot',
-    );
-    await withClusterCopy(
-      run.tested,
-      assertDefined(run.shared.fixTestLab, 'a spare cluster'),
-      name,
-      false,
-      async (tested) => {
-        const scenario = async (runner: ExperimentRunner) => {
-          runner.logRepair(`lab is testing the fix "${fix.message}"`);
-          await fix.apply(tested.context.hosts.host(assertDefined(tested.nodes[0], 'a node')));
-          const copy = new CheckRun(tested, runner, run.options, silentListener, new SharedCheckState());
-          copy.checkpoint = openCheckpoint(tested, name);
-          hasPassed = judgeScenario(await rerunOn(copy), run.shared.policy).verdict === 'passed';
-        };
-        const number = [...run.shared.fixAttempts.keys()].indexOf(fix) + 1;
-        const experiment = { name: `check/fix-${number}`, scenario, isRecordOnly: true } as const;
-        const { error } = await runExperiment(createTestbed(tested.context), experiment);
-        if (error !== undefined) throw new LabError(error);
+    run.checkpoint ??= await createCheckpoint(run.tested, 'check', false);
+    const { error } = await runOnClusterCopy(
+      run,
+      { worker, name, mustBeHealthy: false, ...unreported },
+      async (copy) => {
+        copy.runner.logRepair(`lab is testing the fix "${fix.message}"`);
+        await fix.apply(copy.tested.firstNode);
+        hasPassed = judgeScenario(await rerunOn(copy), run.shared.policy).verdict === 'passed';
       },
     );
+    if (error !== undefined) throw new LabError(error);
   } catch (error) {
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
     emitNotice(run.tested.context.session, `could not verify the fix "${fix.message}": ${error.message}`);

@@ -12,7 +12,6 @@ import { listProbedEndpoints } from './batch-queue.ts';
 import { findFixForFailure, toSuggestedFix } from './find-fix.ts';
 import type { ConfigRisk } from '../clusters/inspection.ts';
 import { getDrivers } from '../../drivers/index.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { establishBaseline } from '../run/baseline.ts';
@@ -71,7 +70,7 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
   run.listener.onProgress('reading the cluster configuration');
   await readOrReportUnknown(run, 'the fence devices', async () => {
     const agents = fencing.agents(lab);
-    const differences = await cluster.differences?.({ host: getFirstNode(run), on }, filterLabToNodes(lab), agents);
+    const differences = await cluster.differences?.({ host: run.tested.firstNode, on }, filterLabToNodes(lab), agents);
     for (const message of differences?.changes ?? []) run.listener.onInfo({ event: 'note', message });
     // Deduplicate by message: a shared fence device produces the same one for each node.
     const gaps = new Map(differences?.fencingGaps.map((gap) => [gap.message, gap]));
@@ -83,8 +82,6 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
       );
   });
 }
-
-const getFirstNode = ({ tested }: CheckRun) => tested.context.hosts.host(assertDefined(tested.nodes[0], 'a node'));
 
 /**
  * Inspects the guests, connects to the servers, and reports the derived expectations and blind spots.
@@ -158,7 +155,7 @@ export async function reportRisks(
 
   run.listener.onProgress('simulating failures with the Pacemaker scheduler');
   await readOrReportUnknown(run, "the scheduler's predictions", async () => {
-    const forecast = await inspection.forecast?.(getFirstNode(run), resources, expectations, ids);
+    const forecast = await inspection.forecast?.(run.tested.firstNode, resources, expectations, ids);
     run.shared.candidateFixes = forecast?.candidateFixes ?? [];
     if (health.verdict !== 'passed') return;
     run.shared.hasPredicted = forecast !== undefined && expectations.length > 0 && run.isSelected(risksScenarioName);
@@ -175,7 +172,7 @@ export async function reportRisks(
   if (!run.isSelected(risksScenarioName)) return;
   await readOrReportUnknown(run, 'the configuration', async () => {
     const others = nodes.slice(1).map((name) => context.hosts.host(name));
-    const risks = (await inspection.readRisks?.([getFirstNode(run), ...others], context.lab)) ?? [];
+    const risks = (await inspection.readRisks?.([run.tested.firstNode, ...others], context.lab)) ?? [];
     const causes = health.findings.flatMap(describeCauses);
     for (const { resource, message } of risks.filter(shouldReport))
       if (!causes.includes(message)) addConfigViolation(run, { type: 'risk', resource, detail: message });
@@ -196,7 +193,7 @@ export async function reportUnhealthyCluster(
 export function loadFailoverSettings(run: CheckRun): Promise<void> {
   const { inspection, context, resources } = run.tested;
   return readOrReportUnknown(run, 'the cluster timeouts', async () => {
-    run.shared.failoverSettings = await inspection.readFailoverSettings?.(getFirstNode(run), context.lab, resources);
+    run.shared.failoverSettings = await inspection.readFailoverSettings?.(run.tested.firstNode, context.lab, resources);
   });
 }
 

@@ -1,17 +1,12 @@
 import { CheckRun } from './check-run.ts';
 import { type ScenarioBatch, type BatchQueue, prioritizeGuestLoss } from './batch-queue.ts';
-import { createCheckpoint, openCheckpoint } from '../run/checkpoint.ts';
+import { createCheckpoint } from '../run/checkpoint.ts';
 import { selectWorkerClusters } from './worker-count.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import { emitNotice } from '../../context/session.ts';
 import { scheduleJobs, type ScheduledCluster } from '../run/schedule.ts';
 import type { WorkerCluster } from '../run/worker-clusters.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
-import { withClusterCopy } from './with-cluster-copy.ts';
-import type { ExperimentRunner } from '../run/experiment.ts';
-import { runExperiment } from '../run/run-experiment.ts';
-import { createTestbed } from '../run/testbed.ts';
-import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
+import { runOnClusterCopy } from './cluster-copy.ts';
 
 type RunBatch = (run: CheckRun, batch: ScenarioBatch) => Promise<void>;
 
@@ -70,23 +65,17 @@ const useMainCluster =
 /** The worker is a copy of the main cluster. It has its own recording, which becomes part of the main report. */
 const useWorkerCluster =
   (main: CheckRun, runBatch: RunBatch, worker: WorkerCluster, number: number): ScheduledCluster<ScenarioBatch> =>
-  (work) => {
+  async (work) => {
+    const { listener, shared, runner: parent } = main;
     const name = `check/cluster-${number}`;
-    const snapshot = assertDefined(main.checkpoint, 'a snapshot').name;
-    return withClusterCopy(main.tested, worker, snapshot, true, async (tested) => {
-      const scenario = (runner: ExperimentRunner) => {
-        const run = new CheckRun(tested, runner, main.options, main.listener, main.shared);
-        run.checkpoint = openCheckpoint(tested, snapshot);
-        run.workerName = name;
-        const nameWorker = (error: unknown) => {
-          if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
-          // A report keeps its diagnostic files only if it has failed.
-          runner.addFailure(error.message);
-          throw new LabError(`on worker cluster ${number}: ${error.message}`);
-        };
-        return work(prepareNothing((batch) => runBatch(run, batch).catch(nameWorker)));
+    await runOnClusterCopy(main, { worker, name, parent, listener, shared, mustBeHealthy: true }, (run) => {
+      run.workerName = name;
+      const nameWorker = (error: unknown) => {
+        if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
+        // A report keeps its diagnostic files only if it has failed.
+        run.runner.addFailure(error.message);
+        throw new LabError(`on worker cluster ${number}: ${error.message}`);
       };
-      await runExperiment(createTestbed(tested.context), { name, parent: main.runner, scenario });
-      main.shared.outOfMemory.push(...(await listOutOfMemoryGuests(tested.context)));
+      return work(prepareNothing((batch) => runBatch(run, batch).catch(nameWorker)));
     });
   };

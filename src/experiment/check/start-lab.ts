@@ -8,10 +8,9 @@ import type { LabCheckOptions } from './check-options.ts';
 import { assertNotSimulated } from '../../context/simulation.ts';
 import { canCreateCheckpoint } from '../run/checkpoint.ts';
 import { confirmDangerousCommand } from '../../context/confirm.ts';
-import { type SharedCheckState } from './check-run.ts';
+import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
-import { acquireTestLock } from '../run/test-lock.ts';
-import { removeWorkerClusters } from '../run/worker-clusters.ts';
+import { lockLabAndWorkers } from '../run/worker-clusters.ts';
 
 const command = 'lab check';
 
@@ -43,12 +42,7 @@ export async function confirmAndLockLab(session: Session, options: LabCheckOptio
     shared.fixTestLab = getFixTestLab(context);
     await confirmDestructiveCheck(context, options);
   });
-  const copies = shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers;
-  const sandboxes = copies.map(({ sandbox }) => sandbox);
-  const unlock = await acquireTestLock(session, sandboxes);
-  // A run that was killed may have left its worker clusters behind.
-  await removeWorkerClusters(session, copies);
-  return unlock;
+  return lockLabAndWorkers(session, shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers);
 }
 
 /**

@@ -10,6 +10,8 @@ import { listGuestsWhereActive } from '../clusters/instances.ts';
 import { ClusterObserver } from './cluster-observer.ts';
 import { assertValidExpectations } from './expectations.ts';
 import type { ResourceExpectation } from '../history/cluster-state.ts';
+import type { Host } from '../../model/host.ts';
+import { assertDefined } from '../../util/assert-defined.ts';
 
 /**
  * Returns the inspector for a lab's cluster stack.
@@ -71,6 +73,11 @@ export class ClusterUnderTest {
     const resources = await inspection.resources(context.hosts.host(guest.name));
     assertValidExpectations(context.lab, resources);
     return new ClusterUnderTest(context, inspection, view, resources);
+  }
+
+  /** Any node can answer questions about the configuration. */
+  get firstNode(): Host {
+    return this.context.hosts.host(assertDefined(this.nodes[0], 'a node'));
   }
 
   /**

@@ -4,25 +4,21 @@ import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
 /** A test case's measurements. Undefined values are omitted. */
 export type JunitProperties = Readonly<Record<string, number | string | undefined>>;
 
-export interface JunitTestResult {
-  /** The name of the run (runs.ts). */
+/** A test's result, or the reason why it has none. */
+export interface JunitTestCase {
   readonly name: string;
   /** How long the test took, in milliseconds. */
-  readonly ms: number;
-  /** Why the test failed. Undefined if it passed. */
+  readonly ms?: number;
+  /** Why the test failed. */
   readonly failure?: string;
   /** The full description of the failure, which may span several lines. */
   readonly failureDetails?: string;
+  /** Why the test has no result, although it should have one. */
+  readonly error?: string;
+  /** Why the test was left out on purpose. */
+  readonly skipped?: string;
   /** Additional details, written to `system-out`. */
   readonly output?: string;
-  readonly properties?: JunitProperties;
-}
-
-/** Tests that have no result, and the reason. They count as errors unless the user chose to skip them. */
-export interface TestsNotRun {
-  readonly names: readonly string[];
-  readonly why: string;
-  readonly isSkipped?: boolean;
   readonly properties?: JunitProperties;
 }
 
@@ -36,42 +32,23 @@ function renderProperties(properties: JunitProperties = {}): string | undefined 
   return elements.length > 0 ? renderXmlElement('properties', {}, elements) : undefined;
 }
 
-/** Renders the results as JUnit XML for CI services. */
-export function renderJunitXml(
-  results: readonly JunitTestResult[],
-  notRun: readonly TestsNotRun[],
-  suite = 'lab test',
-): string {
-  const seconds = ({ ms }: JunitTestResult) => (ms / 1000).toFixed(3);
-  const cases = results.map((result) => {
-    const failure =
-      result.failure &&
-      renderXmlElement(
-        'failure',
-        { message: toSingleLine(result.failure) },
-        result.failureDetails && sanitizeForDisplay(result.failureDetails),
-      );
-    const output = result.output && renderXmlElement('system-out', {}, sanitizeForDisplay(result.output));
-    return renderXmlElement('testcase', { classname: 'lab', name: result.name, time: seconds(result) }, [
-      renderProperties(result.properties),
-      failure,
-      output,
-    ]);
-  });
-  const missing = notRun.flatMap(({ names, why, isSkipped, properties }) => {
-    const reason = renderXmlElement(isSkipped ? 'skipped' : 'error', {
-      message: toSingleLine(why.replaceAll(/(?<!:)\n\s*/g, ' | ')),
-    });
-    return names.map((name) =>
-      renderXmlElement('testcase', { classname: 'lab', name }, [renderProperties(properties), reason]),
-    );
-  });
-  const skipped = notRun.flatMap(({ names, isSkipped }) => (isSkipped ? names : [])).length;
-  const counts = {
-    tests: results.length + missing.length,
-    failures: results.filter(({ failure }) => failure !== undefined).length,
-    errors: missing.length - skipped,
-    skipped,
-  };
-  return `${renderXmlElement('testsuite', { name: suite, ...counts }, [...cases, ...missing])}\n`;
+function renderTestCase({ name, ms, failure, failureDetails, error, skipped, output, properties }: JunitTestCase) {
+  const renderReason = (tag: string, reason?: string) =>
+    reason && renderXmlElement(tag, { message: toSingleLine(reason.replaceAll(/(?<!:)\n\s*/g, ' | ')) });
+  const time = ms === undefined ? undefined : (ms / 1000).toFixed(3);
+  const details = failureDetails && sanitizeForDisplay(failureDetails);
+  return renderXmlElement('testcase', { classname: 'lab', name, time }, [
+    renderProperties(properties),
+    failure && renderXmlElement('failure', { message: toSingleLine(failure) }, details),
+    renderReason('error', error),
+    renderReason('skipped', skipped),
+    output && renderXmlElement('system-out', {}, sanitizeForDisplay(output)),
+  ]);
+}
+
+/** Renders a test suite as JUnit XML for CI services. */
+export function renderJunitXml(suite: string, cases: readonly JunitTestCase[]): string {
+  const count = (key: keyof JunitTestCase) => cases.filter((testCase) => testCase[key] !== undefined).length;
+  const counts = { tests: cases.length, failures: count('failure'), errors: count('error'), skipped: count('skipped') };
+  return `${renderXmlElement('testsuite', { name: suite, ...counts }, cases.map(renderTestCase))}\n`;
 }

@@ -2,7 +2,6 @@ import { appendLabSelectionFlags, emitNotice, toQuietSession } from '../../conte
 import { canSnapshot, deleteSnapshot, restoreWithoutPrompt, saveSnapshot, listSnapshots } from '../../api/snapshot.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
@@ -121,11 +120,11 @@ export function openCheckpoint(tested: ClusterUnderTest, name: string, isHealthy
 
 /** Clears the failed database probes that a restore causes: containers boot from a snapshot as if after a crash. */
 async function clearRestoreFailures(
-  { context, inspection, nodes, initialView }: ClusterUnderTest,
+  { firstNode, inspection, initialView }: ClusterUnderTest,
   failed: readonly string[],
 ) {
   if (!inspection.cleanUp || failed.length === 0 || initialView.failed?.length) return;
-  await runOrThrow(context.hosts.host(assertDefined(nodes[0], 'a node')), inspection.cleanUp, { timeoutMs: 300_000 });
+  await runOrThrow(firstNode, inspection.cleanUp, { timeoutMs: 300_000 });
 }
 
 /**

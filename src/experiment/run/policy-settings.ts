@@ -4,8 +4,7 @@ import type { Exemption, PolicySettings } from '../history/record.ts';
 import { resolveScenarioAlias, agentScenarioGroupName } from '../history/scenario-names.ts';
 import { acceptableViolationTypes } from '../history/violation.ts';
 import type { PrimitiveResource } from '../clusters/inspection.ts';
-import { type ClusterUnderTest } from '../observer/cluster-under-test.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
@@ -50,12 +49,11 @@ export function listAgentExemptions(
  * Returns the IDs of the primitives whose agents were installed from a package and are unmodified.
  * @throws UnreachableError
  */
-async function readPackagedAgentIds({ context, nodes, resources }: ClusterUnderTest): Promise<readonly string[]> {
-  const node = context.hosts.host(assertDefined(nodes[0], 'a node'));
+async function readPackagedAgentIds({ firstNode, resources }: ClusterUnderTest): Promise<readonly string[]> {
   const hasPackagedAgent = async ({ agent }: PrimitiveResource) => {
     if (typeof agent !== 'object') return false;
     const args = agent.file === undefined ? ['--unit', agent.unit ?? ''] : [agent.file];
-    return (await runToExit(node, sh(isPackaged, ...args))).code === 0;
+    return (await runToExit(firstNode, sh(isPackaged, ...args))).code === 0;
   };
   const all = resources.flatMap(({ primitives }) => primitives);
   return (await filterAsync(all, hasPackagedAgent)).map(({ id }) => id);

@@ -17,6 +17,7 @@ import { runOrThrow } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
 import copySandboxScript from '../../sandbox/host/copy-sandbox.sh';
 import { inMountNamespaceArgv } from '../../sandbox/namespaces.ts';
+import { acquireTestLock } from './test-lock.ts';
 
 /*
  * `lab test --jobs 4` and `lab check --jobs 4` use four clusters: the primary one from `lab up` and three workers.
@@ -102,4 +103,16 @@ export async function removeWorkerClusters(primary: Session, workers: readonly W
       );
     });
   await Promise.all(workers.filter(({ sandbox }) => existsSync(sandbox.state)).map(remove));
+}
+
+/**
+ * Takes the test lock, and removes the workers that a killed run has left behind.
+ * @returns a function that releases the lock
+ * @throws LockHeldError, InterruptedError
+ */
+export async function lockLabAndWorkers(session: Session, workers: readonly WorkerCluster[]): Promise<() => void> {
+  const sandboxes = workers.map(({ sandbox }) => sandbox);
+  const unlock = await acquireTestLock(session, sandboxes);
+  await removeWorkerClusters(session, workers);
+  return unlock;
 }

@@ -8,7 +8,7 @@ import { emitNotice, type Session, awaitWithProgress } from '../../context/sessi
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { isExpectedFailure, getErrorMessage, ClusterStartError, formatErrorWithCauses } from '../../model/errors.ts';
 import { indentLines, toPlainText } from '../../util/text.ts';
-import { renderJunitXml, type TestsNotRun, type JunitTestResult } from '../report/junit.ts';
+import { renderJunitXml, type JunitTestCase } from '../report/junit.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import { resolveClientConfig, type ClientOptions } from '../clients/client-options.ts';
 import type { ExperimentResult } from '../run/experiment.ts';
@@ -16,7 +16,7 @@ import { assertRunnableProgram } from '../programs/run-program.ts';
 import { runExperiment, type Testbed } from '../run/run-experiment.ts';
 import { createUserTestExperiment, type TestClients, prepareTestClients } from './user-test.ts';
 import { warnIfEmulated } from '../run/testbed.ts';
-import { isInsideLabTest, acquireTestLock } from '../run/test-lock.ts';
+import { isInsideLabTest } from '../run/test-lock.ts';
 import {
   tryWithContext,
   readTestSnapshotNames,
@@ -31,6 +31,7 @@ import {
   allocateWorkerClusters,
   removeWorkerClusters,
   startWorkerSandbox,
+  lockLabAndWorkers,
 } from '../run/worker-clusters.ts';
 import { listTestRuns, type TestRun, type TestRunSelection } from './runs.ts';
 import { isLabAbsent } from '../../context/lab-not-found.ts';
@@ -60,8 +61,9 @@ export interface TestRunnerOptions extends Pick<Session, 'onWait'> {
   readonly onResult: (result: TestRunResult) => void;
 }
 
-export interface TestRunResult extends JunitTestResult {
+export interface TestRunResult extends JunitTestCase {
   readonly run: TestRun;
+  readonly ms: number;
   /** The path of report.html. */
   readonly report: string;
   /** Whether the cluster remains in the state that this test left it in. */
@@ -119,8 +121,7 @@ export async function runTests(
     const clusterCount = jobs ?? (keep ? 1 : getDefaultClusterCount(context, runs.length));
     return Math.min(clusterCount, runs.length);
   });
-  const sandboxes = workers.map(({ sandbox }) => sandbox);
-  const release = await acquireTestLock(session, sandboxes);
+  const release = await lockLabAndWorkers(session, workers);
   const clusters = createClusters(session, workers, options.yes, async (context) => {
     // The default downtime limit depends on how the guests run, which is not known until they have started.
     const config = resolveClientConfig(context.lab, options, await warnIfEmulated(context));
@@ -134,8 +135,6 @@ export async function runTests(
     );
   };
   try {
-    // Remove any workers left over from a run that was killed.
-    await removeWorkerClusters(session, workers);
     return await runTestsOnClusters(
       clusters.map(({ reset }) => reset),
       runs,
@@ -233,9 +232,10 @@ export async function runTestsOnClusters(
   const results: TestRunResult[] = [];
   const showRunning = () => onRunning(running.size > 0 ? [...running] : waiting.slice(0, 1));
 
-  const writeJunit = createJunitWriter(file, (reason?: Omit<TestsNotRun, 'names'>) => {
-    const names = runs.filter((run) => !results.some((result) => result.run === run)).map(({ name }) => name);
-    return renderJunitXml(results, [{ names, why: 'lab exited before this test finished', ...reason }]);
+  const unfinished: Partial<JunitTestCase> = { error: 'lab exited before this test finished' };
+  const writeJunit = createJunitWriter(file, (reason: Partial<JunitTestCase> = unfinished) => {
+    const notRun = runs.filter((run) => !results.some((result) => result.run === run));
+    return renderJunitXml('lab test', [...results, ...notRun.map(({ name }) => ({ name, ...reason }))]);
   });
 
   async function runOne(run: TestRun, cluster: Testbed, isFirst: boolean): Promise<void> {
@@ -268,17 +268,17 @@ export async function runTestsOnClusters(
     const spares = onLostSpare && ({ isSerial: true, lastJobOn: 'primary', onWorkerLost: onLostSpare } as const);
     await scheduleJobs(clusters.map(toScheduledCluster), waiting, spares);
   } catch (error) {
-    writeJunit({ why: formatErrorWithCauses(error) });
+    writeJunit({ error: formatErrorWithCauses(error) });
     throw error;
   }
-  writeJunit({ why: 'an earlier test failed, and --keep stops the run at the first failure', isSkipped: true });
+  writeJunit({ skipped: 'an earlier test failed, and --keep stops the run at the first failure' });
   return results.every(({ failure }) => failure === undefined);
 }
 
 /** How many of a failed test's last lines appear on screen and in the JUnit file. The report has the rest. */
 const outputTailLength = 10;
 
-function summarizeFailure({ failures, output, failedActions }: ExperimentResult): Partial<JunitTestResult> {
+function summarizeFailure({ failures, output, failedActions }: ExperimentResult): Partial<JunitTestCase> {
   const [failure] = failures;
   if (failure === undefined) return {};
   const lines = output.map(({ text }) => text).filter((text) => text.trim() !== '');

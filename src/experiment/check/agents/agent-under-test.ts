@@ -4,7 +4,7 @@ import { type OcfAction, ocfExitCodes, type ResourceAgent } from '../../clusters
 import { isExpectedFailure, LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import { formatElapsed } from '../../../util/text.ts';
+import { formatElapsed, subtractLines } from '../../../util/text.ts';
 import { poll } from '../../../util/poll.ts';
 import { describeAgentOutput } from '../../history/events.ts';
 import type { ExperimentRunner } from '../../run/experiment.ts';
@@ -417,10 +417,4 @@ export class AgentUnderTest {
   async #readGuestState(): Promise<readonly string[]> {
     return (await this.mustRun(sh(guestState))).split('\n').filter(Boolean);
   }
-}
-
-/** Returns the lines in `all` that are not in `others`. Duplicates are counted separately. */
-function subtractLines(all: readonly string[], others: readonly string[]): readonly string[] {
-  const rest = [...others];
-  return all.filter((line) => !rest.includes(line) || rest.splice(rest.indexOf(line), 1).length === 0);
 }

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { stripNumbers } from '../../../util/text.ts';
+import { stripNumbers, subtractLines } from '../../../util/text.ts';
 import { listRepeatedErrors } from '../../history/error-lines.ts';
 import type { Host } from '../../../model/host.ts';
 import type { FailingServer } from './failing-server.ts';
@@ -42,21 +42,11 @@ export async function readRepeatedError(
   const after = watchMs > 0 ? await readServerLogs(node, server, since) : [];
   // Only the journal can be read from a given time.
   const recent = after.flatMap(({ file, lines }) =>
-    file === undefined ? lines : listAppendedLines(before.find((log) => log.file === file)?.lines ?? [], lines),
+    file === undefined ? lines : subtractLines(lines, before.find((log) => log.file === file)?.lines ?? []),
   );
   const lines = [...before.flatMap((log) => log.lines), ...recent].filter(
     (line) => !isProbeTrace(line, probeAddresses),
   );
   const error = selectRepeatedError(node.name, lines, recent);
   return error ? [error] : [];
-}
-
-/** Returns the lines that a log has gained between two readings of its end. */
-function listAppendedLines(before: readonly string[], after: readonly string[]): readonly string[] {
-  const counts = new Map<string, number>();
-  for (const line of before) counts.set(line, (counts.get(line) ?? 0) + 1);
-  return after.filter((line) => {
-    counts.set(line, (counts.get(line) ?? 0) - 1);
-    return (counts.get(line) ?? 0) < 0;
-  });
 }
