@@ -15,6 +15,7 @@ import { findElement, getChildElements, parseXml } from '../../src/formats/xml.t
 import { simulateFault } from '../experiment/verdict/scripted-history.ts';
 import { buildMeasuredRecord, buildAttempts, buildPowerLoss, faultAt } from '../experiment/verdict/measured-record.ts';
 import { buildRecord, buildViolation, judgeRecords } from '../experiment/verdict/records.ts';
+import type { ReportContents } from '../../src/experiment/report/data.ts';
 
 interface ReportOptions extends Pick<ResourceCheckStartEvent, 'measuredBy'> {
   readonly gaps?: readonly CoverageGap[];
@@ -25,12 +26,8 @@ function report(
   records: readonly ScenarioRecord[],
   { gaps = [], measuredBy, ...recording }: Partial<CheckRecording> & ReportOptions = {},
 ) {
-  const html: string[] = [];
-  const runner = {
-    recordVerdict: ({ message }) => void html.push(message),
-    addNote(_) {},
-    addFailure(_) {},
-  } as ExperimentRunner;
+  const contents: ReportContents = { actions: [], judged: [], notes: [], workers: [] };
+  const runner = { report: contents, addFailure(_) {} } as ExperimentRunner;
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   vi.stubEnv('FORCE_COLOR', undefined);
   try {
@@ -40,10 +37,10 @@ function report(
     for (const [n, record] of records.entries()) {
       const { resource } = record;
       if (resource !== records[n - 1]?.resource)
-        listener.onResource({ event: 'resource', resource, contains: [], endpoints: [], measuredBy });
-      listener.onRecord({ record });
+        listener.onEvent({ event: 'resource', resource, contains: [], endpoints: [], measuredBy });
+      listener.onEvent({ event: 'record', record });
     }
-    gaps.forEach(listener.onGap);
+    for (const gap of gaps) listener.onEvent({ event: 'gap', gap });
     const summary = collector.finish({ isAborted: true, report: join(createTempDirectory(), 'report.html') });
     const { results } = summary;
     view.onEnd({
@@ -54,7 +51,7 @@ function report(
     });
     return {
       terminal: write.mock.calls.map(([text]) => String(text).trimEnd()),
-      html,
+      html: contents.judged.map(({ message }) => message),
       results,
     };
   } finally {

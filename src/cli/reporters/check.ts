@@ -1,4 +1,4 @@
-import type { CheckListener, CoverageGap } from '../../experiment/check/check-run.ts';
+import type { CheckListener, CoverageGap, ResourceCheckStartEvent } from '../../experiment/check/check-run.ts';
 import { listResultDetails, type ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
@@ -79,36 +79,42 @@ export function createTextCheckView(): CheckView {
     [...formatSkippedScenarios(skipped), ...formatLongestOutage(results.splice(0))].forEach(print);
   }
 
+  function startService({ resource, contains, endpoints, measuredBy }: ResourceCheckStartEvent): void {
+    endService();
+    columns = listFigureColumns(measuredBy);
+    const probed = endpoints.map((endpoint) => endpoint.replace(/^:/, 'port '));
+    const name = contains.length > 0 ? `${resource}: ${contains.join(', ')}` : resource;
+    const heading = probed.length > 0 ? `${name} (${joinWithAnd(probed)})` : name;
+    const withTitles = alignFigures('', heading, columns);
+    print(
+      columns.length > 0 && withTitles.includes('\n') ? `${heading}\n${alignFigures('', '', columns)}` : withTitles,
+    );
+  }
+
+  function printResult(result: ScenarioResult): void {
+    const { verdict } = result;
+    results.push(result);
+    if (verdict === 'skipped') return;
+    const [word, colour] = verdictLabels[verdict];
+    const prefix = `  ${paint(colour, word)}${' '.repeat(indent.length - 2 - word.length)}`;
+    const ownColumns = result.downtimeMs === undefined ? [] : columns;
+    print(alignFigures(prefix, escapeControlCharacters(result.message), ownColumns, result));
+    const total = describeTotalDowntime(result);
+    if (total !== undefined) print(indent + total);
+    for (const [label, text] of listResultDetails(result)) {
+      // A command must stay on one line so that it can be copied.
+      if (text === result.rerun) print(indent + label + text);
+      else print(wrapToTerminal(indent + label, escapeControlCharacters(text)));
+    }
+  }
+
   return {
-    onResource({ resource, contains, endpoints, measuredBy }) {
-      endService();
-      columns = listFigureColumns(measuredBy);
-      const probed = endpoints.map((endpoint) => endpoint.replace(/^:/, 'port '));
-      const name = contains.length > 0 ? `${resource}: ${contains.join(', ')}` : resource;
-      const heading = probed.length > 0 ? `${name} (${joinWithAnd(probed)})` : name;
-      const withTitles = alignFigures('', heading, columns);
-      print(
-        columns.length > 0 && withTitles.includes('\n') ? `${heading}\n${alignFigures('', '', columns)}` : withTitles,
-      );
+    onEvent(event) {
+      if (event.event === 'resource') startService(event);
+      else if (event.event === 'scenario') printResult(event);
+      else print(wrapToTerminal(remarkPrefixes[event.event], event.message));
     },
-    onInfo: ({ event, message }) => print(wrapToTerminal(remarkPrefixes[event], message)),
     onProgress: waitProgressLine.setActivity,
-    onResult(result) {
-      const { verdict } = result;
-      results.push(result);
-      if (verdict === 'skipped') return;
-      const [word, colour] = verdictLabels[verdict];
-      const prefix = `  ${paint(colour, word)}${' '.repeat(indent.length - 2 - word.length)}`;
-      const ownColumns = result.downtimeMs === undefined ? [] : columns;
-      print(alignFigures(prefix, escapeControlCharacters(result.message), ownColumns, result));
-      const total = describeTotalDowntime(result);
-      if (total !== undefined) print(indent + total);
-      for (const [label, text] of listResultDetails(result)) {
-        // A command must stay on one line so that it can be copied.
-        if (text === result.rerun) print(indent + label + text);
-        else print(wrapToTerminal(indent + label, escapeControlCharacters(text)));
-      }
-    },
     onEnd(outcome) {
       endService();
       const { error, isAborted } = outcome;
@@ -119,22 +125,22 @@ export function createTextCheckView(): CheckView {
   };
 }
 
+function withStableNames(result: ScenarioResult): ScenarioResult {
+  const { scenario, repeats, fix } = result;
+  return {
+    ...result,
+    scenario: getStableScenarioName(scenario),
+    repeats: repeats && getStableScenarioName(repeats),
+    fix: fix && { ...fix, verifiedWith: fix.verifiedWith && getStableScenarioName(fix.verifiedWith) },
+  };
+}
+
 /** Creates a view that prints one JSON object per service, scenario and finding, followed by a summary. */
 export function createJsonCheckView(): CheckView {
   const print = (event: object) => void process.stdout.write(`${JSON.stringify(event)}\n`);
   return {
-    onResource: print,
-    onInfo: print,
+    onEvent: (event) => print(event.event === 'scenario' ? withStableNames(event) : event),
     onProgress: waitProgressLine.setActivity,
-    onResult(result) {
-      const { scenario, repeats, fix } = result;
-      print({
-        ...result,
-        scenario: getStableScenarioName(scenario),
-        repeats: repeats && getStableScenarioName(repeats),
-        fix: fix && { ...fix, verifiedWith: fix.verifiedWith && getStableScenarioName(fix.verifiedWith) },
-      });
-    },
     onEnd(outcome) {
       const { results, gaps, error, report } = outcome;
       print({ event: 'summary', scenarios: results.length, ...countVerdicts(outcome), gaps, error, report });

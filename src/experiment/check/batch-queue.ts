@@ -123,7 +123,7 @@ export class BatchQueue {
       this.#unfinished.set(service, new Set(faults));
       const agentBatch = { service, selected, listener: nextListener() };
       // The heading must precede the service's results even if the run is aborted before this batch starts.
-      agentBatch.listener.onResource(describeService(first, service));
+      agentBatch.listener.onEvent(describeService(first, service));
       const faultBatches = groupIntoBatches(faults).map((scenarios) => ({
         ...agentBatch,
         scenarios,

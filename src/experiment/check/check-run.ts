@@ -68,20 +68,18 @@ export interface CoverageGap {
   readonly why: string;
 }
 
+/** What a cluster has observed, before any policy is applied. `worker` names the worker cluster's recording. */
+export type CheckRunEvent =
+  | ResourceCheckStartEvent
+  | CheckInfoEvent
+  | { readonly event: 'gap'; readonly gap: CoverageGap }
+  | { readonly event: 'record'; readonly record: ScenarioRecord; readonly worker?: string };
+
 /** Receives the output of `lab check`. */
-export interface CheckListener {
-  readonly onResource: (event: ResourceCheckStartEvent) => void;
-  readonly onInfo: (info: CheckInfoEvent) => void;
+export interface CheckListener<Event = ResourceCheckStartEvent | CheckInfoEvent | ScenarioResult> {
+  readonly onEvent: (event: Event) => void;
   /** Called with a description of the current activity. */
   readonly onProgress: (text: string) => void;
-  readonly onResult: (result: ScenarioResult) => void;
-}
-
-/** Receives what was observed on a cluster, before any policy is applied. */
-export interface CheckRunListener extends Omit<CheckListener, 'onResult'> {
-  /** `worker` is the name of the worker cluster's recording, if the scenario ran on a worker. */
-  readonly onRecord: (entry: { readonly record: ScenarioRecord; readonly worker?: string }) => void;
-  readonly onGap: (gap: CoverageGap) => void;
 }
 
 /** A resource selected by the user, with the IDs of the primitives whose agents should be tested. */
@@ -113,7 +111,7 @@ export class CheckRun {
   readonly runner: ExperimentRunner;
   readonly options: CheckRunOptions;
   readonly shared: SharedCheckState;
-  listener: CheckRunListener;
+  listener: CheckListener<CheckRunEvent>;
   /** Whether a scenario left the cluster in a state that the next one must not build on. */
   isDirty = false;
   /** Whether a fault has been injected since the last reset. */
@@ -129,7 +127,7 @@ export class CheckRun {
     tested: ClusterUnderTest,
     runner: ExperimentRunner,
     options: CheckRunOptions,
-    listener: CheckRunListener,
+    listener: CheckListener<CheckRunEvent>,
     shared: SharedCheckState,
   ) {
     this.shared = shared;
@@ -173,11 +171,11 @@ export class CheckRun {
     const outcome = judgeScenario(record, this.shared.policy);
     this.shared.finished.push(outcome);
     if (this.workerName !== undefined) addCheckOutcome(this.runner, outcome);
-    this.listener.onRecord({ record, worker: this.workerName });
+    this.listener.onEvent({ event: 'record', record, worker: this.workerName });
   }
 
   addGap(what: string, why: string): void {
-    this.listener.onGap({ what, why });
+    this.listener.onEvent({ event: 'gap', gap: { what, why } });
   }
 
   /**

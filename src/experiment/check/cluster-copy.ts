@@ -5,20 +5,20 @@ import {
   startWorkerSandbox,
   removeWorkerClusters,
 } from '../run/worker-clusters.ts';
-import { type CheckRunListener, SharedCheckState, CheckRun } from './check-run.ts';
+import { type SharedCheckState, CheckRun, type CheckListener, type CheckRunEvent } from './check-run.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { withLabContext } from '../../context/context.ts';
-import { openCheckpoint } from '../run/checkpoint.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
 import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
+import { LabCheckpoint } from '../run/checkpoint.ts';
 
 /** How to run a part of `lab check` on a copy of the cluster. */
 interface ClusterCopy extends Pick<Experiment, 'name' | 'parent' | 'isRecordOnly'> {
   readonly worker: WorkerCluster;
   /** Whether to fail if the copy does not become healthy. */
   readonly mustBeHealthy: boolean;
-  readonly listener: CheckRunListener;
+  readonly listener: CheckListener<CheckRunEvent>;
   readonly shared: SharedCheckState;
 }
 
@@ -37,10 +37,10 @@ export async function runOnClusterCopy(
     await startWorkerSandbox(worker);
     return await withLabContext(worker.session, async (context) => {
       const tested = main.tested.forCopy(context);
-      await openCheckpoint(tested, snapshot, mustBeHealthy).restore();
+      await new LabCheckpoint(tested, snapshot, mustBeHealthy).restore();
       const scenario = (runner: ExperimentRunner) => {
         const copy = new CheckRun(tested, runner, main.options, listener, shared);
-        copy.checkpoint = openCheckpoint(tested, snapshot);
+        copy.checkpoint = new LabCheckpoint(tested, snapshot);
         return work(copy);
       };
       const result = await runExperiment(createTestbed(context), { ...experiment, scenario });

@@ -3,14 +3,11 @@ import { getFaultByName } from '../faults/all.ts';
 import { findUnmetFaultRequirement } from '../faults/inject.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
 import { findKnownFailure } from '../verdict/policy.ts';
-import type { ScenarioRecord } from '../history/record.ts';
 import { violationCategories } from '../history/violation.ts';
 import type { CheckRun } from './check-run.ts';
 import { findFixForFailure } from './find-fix.ts';
-import { describeScenarioCase, type ScenarioCase, ScenarioExecutor } from './scenario-executor.ts';
+import { describeScenarioCase, type ScenarioCase, ScenarioExecutor, planRecord } from './scenario-executor.ts';
 import type { ClusterScenario } from './scenario.ts';
-import { findSlowActions } from './slow-actions.ts';
-import { findUnreadableFiles } from './unreadable-files.ts';
 
 const manualRecoveryReason = 'the former primary needs manual recovery, and lab.yaml defines no cluster.rejoin';
 
@@ -27,43 +24,6 @@ export function listScenarioTargets(
   if (scenario.leavesDirty && !canRestore)
     return 'requires a snapshot to undo the fault, but lab check cannot take one on this host';
   return targets;
-}
-
-/** Returns the fields of a case's record that are known before it runs. */
-const planRecord = ({ name, scenario: { source, buildsOn, hint }, service }: ScenarioCase) => ({
-  resource: service.id,
-  scenario: name,
-  source,
-  buildsOn,
-  hint,
-});
-
-async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: string, previousVictim?: string) {
-  await run.resetIfDirty();
-  const from = Date.now();
-  const executor = new ScenarioExecutor(run, scenarioCase);
-  const ending = await executor.run(on, previousVictim);
-  const { histories, victim } = executor;
-  const events = run.runner.events().filter(({ at }) => at >= from);
-  const primitives = scenarioCase.service.resources.flatMap((resource) => resource.primitives);
-  // Another service's slow stop does not explain this one's outage.
-  const isOwnResource = (id?: string) => id === undefined || primitives.some((primitive) => primitive.id === id);
-  const record: ScenarioRecord = {
-    ...planRecord(scenarioCase),
-    subject: describeScenarioCase(scenarioCase, victim),
-    isCutShort: ending !== 'complete',
-    from,
-    to: Date.now(),
-    histories,
-    events: run.runner.loggedEvents().filter(({ at, resource }) => at >= from && isOwnResource(resource)),
-    settings: run.shared.failoverSettings,
-    violations: [
-      ...executor.violations,
-      ...findSlowActions(events, run.tested.resources),
-      ...(run.options.clients ? [] : await findUnreadableFiles(run.tested, histories.at(-1))),
-    ],
-  };
-  return { record, ending, victim, violations: [...executor.violations, ...histories.flatMap(checkHistory)] };
 }
 
 /** Runs a batch of scenarios against one service, resetting the cluster whenever one of them leaves it dirty. */
@@ -116,18 +76,15 @@ export class ClusterScenarioRunner {
     // Failback can skip its initial fault if the previous scenario has just injected the same one.
     const previousVictim =
       scenario.followUpFaults && this.#previous?.fault === fault ? this.#previous.victim : undefined;
-    const { record, ending, victim, violations } = await recordScenario(
-      run,
-      scenarioCase,
-      run.options.on,
-      previousVictim,
-    );
+    const executor = new ScenarioExecutor(run, scenarioCase);
+    const record = await executor.record(run.options.on, previousVictim);
+    const { victim } = executor;
+    const violations = [...(record.violations ?? []), ...(record.histories ?? []).flatMap(checkHistory)];
     run.isDirty = scenario.leavesDirty ?? violations.some(({ type }) => violationCategories[type] !== 'advisory');
     this.#previous = run.isDirty ? undefined : { fault, victim };
-    if (ending === 'no process') this.#reportNoProcess(scenarioCase);
+    if (executor.hasNoProcess) this.#reportNoProcess(scenarioCase);
 
-    const rerunOn = async (copy: CheckRun) => (await recordScenario(copy, scenarioCase, victim)).record;
-    const fix = await findFixForFailure(run, record, rerunOn);
+    const fix = await findFixForFailure(run, record, (copy) => new ScenarioExecutor(copy, scenarioCase).record(victim));
     const isTargeted = service.anchor.isSingle && !scenario.victims && run.tested.nodes.includes(victim);
     run.addRecord({ ...record, fix }, isTargeted ? victim : undefined);
     return !violations.some(({ phase }) => phase === 'setup');

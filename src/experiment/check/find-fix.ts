@@ -8,7 +8,7 @@ import { createCheckpoint } from '../run/checkpoint.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import type { ScenarioRecord, SuggestedFix } from '../history/record.ts';
 import { isPlacementViolation } from '../history/violation.ts';
-import { CheckRun, SharedCheckState, type CheckRunListener } from './check-run.ts';
+import { type CheckRun, SharedCheckState } from './check-run.ts';
 import { runOnClusterCopy } from './cluster-copy.ts';
 
 /* Fixes are verified on a copy of the cluster, so the user's file and cluster are never modified. */
@@ -58,15 +58,6 @@ export async function findFixForFailure(
   return undefined;
 }
 
-const ignore = () => {};
-const silentListener: CheckRunListener = {
-  onProgress: ignore,
-  onGap: ignore,
-  onInfo: ignore,
-  onResource: ignore,
-  onRecord: ignore,
-};
-
 /**
  * @returns the scenario's name if it passed with the fix
  * @throws InterruptedError
@@ -75,20 +66,17 @@ async function tryFix(run: CheckRun, fix: CandidateFix, scenario: string, rerunO
   run.listener.onProgress(`testing the fix "${fix.message}" on a copy of the cluster`);
   const worker = assertDefined(run.shared.fixTestLab, 'a spare cluster');
   const name = `check/fix-${[...run.shared.fixAttempts.keys()].indexOf(fix) + 1}`;
-  const unreported = { listener: silentListener, shared: new SharedCheckState(), isRecordOnly: true } as const;
+  const listener = { onEvent() {}, onProgress() {} };
+  const options = { worker, name, listener, shared: new SharedCheckState(), mustBeHealthy: false };
   let hasPassed = false as boolean;
   try {
     // A cluster that was never healthy has no snapshot yet.
     run.checkpoint ??= await createCheckpoint(run.tested, 'check', false);
-    const { error } = await runOnClusterCopy(
-      run,
-      { worker, name, mustBeHealthy: false, ...unreported },
-      async (copy) => {
-        copy.runner.logRepair(`lab is testing the fix "${fix.message}"`);
-        await fix.apply(copy.tested.firstNode);
-        hasPassed = judgeScenario(await rerunOn(copy), run.shared.policy).verdict === 'passed';
-      },
-    );
+    const { error } = await runOnClusterCopy(run, { ...options, isRecordOnly: true }, async (copy) => {
+      copy.runner.logRepair(`lab is testing the fix "${fix.message}"`);
+      await fix.apply(copy.tested.firstNode);
+      hasPassed = judgeScenario(await rerunOn(copy), run.shared.policy).verdict === 'passed';
+    });
     if (error !== undefined) throw new LabError(error);
   } catch (error) {
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;

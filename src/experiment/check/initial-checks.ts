@@ -71,7 +71,7 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
   await readOrReportUnknown(run, 'the fence devices', async () => {
     const agents = fencing.agents(lab);
     const differences = await cluster.differences?.({ host: run.tested.firstNode, on }, filterLabToNodes(lab), agents);
-    for (const message of differences?.changes ?? []) run.listener.onInfo({ event: 'note', message });
+    for (const message of differences?.changes ?? []) run.listener.onEvent({ event: 'note', message });
     // Deduplicate by message: a shared fence device produces the same one for each node.
     const gaps = new Map(differences?.fencingGaps.map((gap) => [gap.message, gap]));
     for (const { node, message, fix } of gaps.values())
@@ -102,7 +102,7 @@ export async function checkInitialHealth(
     );
     for (const server of servers) {
       const endpoints = listProbedEndpoints(run, [server.id]).map((endpoint) => endpoint.replace(/^:/, 'port '));
-      run.listener.onInfo({ event: 'expectation', message: describeExpectation(server, expectations, endpoints) });
+      run.listener.onEvent({ event: 'expectation', message: describeExpectation(server, expectations, endpoints) });
     }
     for (const violation of violations) {
       const causes = violation.type === 'not-colocated' ? [missingColocationCause] : [];
@@ -167,7 +167,7 @@ export async function reportRisks(
         { evidence: causes.map(toEvidence), fix: fix && toSuggestedFix(context.lab, fix) },
       );
     if (run.shared.hasPredicted && violations.length === 0)
-      run.listener.onInfo({ event: 'prediction', message: describeForecast(forecast?.undecided ?? []) });
+      run.listener.onEvent({ event: 'prediction', message: describeForecast(forecast?.undecided ?? []) });
   });
   if (!run.isSelected(risksScenarioName)) return;
   await readOrReportUnknown(run, 'the configuration', async () => {

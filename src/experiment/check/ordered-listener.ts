@@ -1,14 +1,14 @@
-import type { CheckRunListener } from './check-run.ts';
+import type { CheckListener, CheckRunEvent } from './check-run.ts';
 
 /** The listener for one of several parallel jobs. */
-export interface OrderedListener extends CheckRunListener {
+export interface OrderedListener extends CheckListener<CheckRunEvent> {
   /** Signals that the job has finished. */
   readonly end: () => void;
 }
 
 /** A job whose output has not been fully flushed. */
 interface PendingJob {
-  readonly buffered: (() => void)[];
+  readonly buffered: CheckRunEvent[];
   progress?: string;
   hasEnded: boolean;
 }
@@ -17,12 +17,12 @@ interface PendingJob {
  * Buffers the output of parallel jobs so that it appears as if they had run sequentially.
  * @returns a function that creates the listener for the next job
  */
-export function createOrderedListenerFactory(listener: CheckRunListener): () => OrderedListener {
+export function createOrderedListenerFactory(listener: CheckListener<CheckRunEvent>): () => OrderedListener {
   const jobs: PendingJob[] = [];
 
   function flush(): void {
     for (let first = jobs[0]; first; first = jobs[0]) {
-      for (const emit of first.buffered.splice(0)) emit();
+      for (const event of first.buffered.splice(0)) listener.onEvent(event);
       if (!first.hasEnded) break;
       jobs.shift();
     }
@@ -34,17 +34,11 @@ export function createOrderedListenerFactory(listener: CheckRunListener): () => 
   return () => {
     const job: PendingJob = { buffered: [], hasEnded: false };
     jobs.push(job);
-    const buffer =
-      <T>(emit: (line: T) => void) =>
-      (line: T) => {
-        job.buffered.push(() => emit(line));
-        flush();
-      };
     return {
-      onResource: buffer(listener.onResource),
-      onInfo: buffer(listener.onInfo),
-      onRecord: buffer(listener.onRecord),
-      onGap: buffer(listener.onGap),
+      onEvent(event) {
+        job.buffered.push(event);
+        flush();
+      },
       onProgress(text) {
         job.progress = text;
         flush();

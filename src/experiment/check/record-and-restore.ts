@@ -1,10 +1,10 @@
-import { type ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { LabCheckOptions } from './check-options.ts';
 import { type CheckRunOptions, type SharedCheckState, CheckRun, type CheckListener } from './check-run.ts';
-import { type ResultCollector, type CheckEnding } from './result-collector.ts';
-import { type RunFailedError } from '../../model/errors.ts';
+import type { ResultCollector, CheckEnding } from './result-collector.ts';
+import type { RunFailedError } from '../../model/errors.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
-import { canCreateCheckpoint, restoreAndDeleteCheckpoint } from '../run/checkpoint.ts';
+import { canCreateCheckpoint } from '../run/checkpoint.ts';
 import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
@@ -71,12 +71,16 @@ async function endCheckpoint(run: CheckRun, wasHealthy: boolean): Promise<string
   if (!run.checkpoint) return undefined;
   if (run.isRestored) return run.checkpoint.remove().then(() => undefined);
   run.listener.onProgress('restoring the cluster');
-  return restoreAndDeleteCheckpoint(run.checkpoint, wasHealthy);
+  return run.checkpoint.restoreAndRemove(wasHealthy);
 }
 
 /** Reports the guests that ran out of memory, so that the failure is not blamed on the user's cluster. */
-async function reportOomKills(context: LabContext, shared: SharedCheckState, { onInfo }: CheckListener): Promise<void> {
+async function reportOomKills(
+  context: LabContext,
+  shared: SharedCheckState,
+  { onEvent }: CheckListener,
+): Promise<void> {
   if (context.session.signal?.aborted) return;
   const message = describeOomKills([...shared.outOfMemory, ...(await listOutOfMemoryGuests(context))]);
-  if (message !== undefined) onInfo({ event: 'note', message });
+  if (message !== undefined) onEvent({ event: 'note', message });
 }

@@ -5,10 +5,10 @@ import { judgeScenario, type ScenarioOutcome, applyPolicy } from '../verdict/pol
 import type { ScenarioResult } from '../report/wording/results.ts';
 import {
   type CheckListener,
-  type CheckRunListener,
   type CoverageGap,
   type SharedCheckState,
   addCheckOutcome,
+  type CheckRunEvent,
 } from './check-run.ts';
 import type { LabCheckOptions } from './check-options.ts';
 import { createJunitWriter } from '../report/junit-file.ts';
@@ -72,27 +72,26 @@ export class ResultCollector {
   }
 
   /** @param runner - the runner that writes the main report */
-  createListener(runner: ExperimentRunner): CheckRunListener {
-    return {
-      ...this.#output,
-      onRecord: ({ record, worker }) => {
-        const outcome = judgeScenario(record, this.#shared.policy, this.#outcomes);
-        this.#outcomes.push(outcome);
-        for (const result of addCheckOutcome(runner, outcome, worker)) {
-          this.#results.push(result);
-          this.#writeJunit();
-          this.#output.onResult(result);
-        }
-      },
-      onGap: (gap) => {
-        if (this.#gaps.some((other) => isDeepStrictEqual(other, gap))) return;
-        this.#gaps.push(gap);
-        runner.addNote(`Not tested: ${gap.what}: ${gap.why}`);
-      },
-      onInfo: (info) => {
-        if (info.event === 'note') runner.addNote(`Note: ${info.message}`);
-        this.#output.onInfo(info);
-      },
-    };
+  createListener(runner: ExperimentRunner): CheckListener<CheckRunEvent> {
+    return { onProgress: this.#output.onProgress, onEvent: (event) => this.#collect(runner, event) };
+  }
+
+  #collect(runner: ExperimentRunner, event: CheckRunEvent): void {
+    if (event.event === 'record') {
+      const outcome = judgeScenario(event.record, this.#shared.policy, this.#outcomes);
+      this.#outcomes.push(outcome);
+      for (const result of addCheckOutcome(runner, outcome, event.worker)) {
+        this.#results.push(result);
+        this.#writeJunit();
+        this.#output.onEvent(result);
+      }
+    } else if (event.event === 'gap') {
+      if (this.#gaps.some((other) => isDeepStrictEqual(other, event.gap))) return;
+      this.#gaps.push(event.gap);
+      runner.report.notes.push(`Not tested: ${event.gap.what}: ${event.gap.why}`);
+    } else {
+      if (event.event === 'note') runner.report.notes.push(`Note: ${event.message}`);
+      this.#output.onEvent(event);
+    }
   }
 }

@@ -1,4 +1,4 @@
-import { CheckRun } from './check-run.ts';
+import { type CheckRun } from './check-run.ts';
 import { type ScenarioBatch, type BatchQueue, prioritizeGuestLoss } from './batch-queue.ts';
 import { createCheckpoint } from '../run/checkpoint.ts';
 import { selectWorkerClusters } from './worker-count.ts';

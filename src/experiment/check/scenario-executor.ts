@@ -15,6 +15,9 @@ import type { Violation } from '../history/violation.ts';
 import type { CheckRun } from './check-run.ts';
 import type { ClusterScenario } from './scenario.ts';
 import { startMeasurement } from '../run/measurement.ts';
+import type { ScenarioRecord } from '../history/record.ts';
+import { findSlowActions } from './slow-actions.ts';
+import { findUnreadableFiles } from './unreadable-files.ts';
 
 /** A scenario applied to one service and one of the scenario's `targets`. */
 export interface ScenarioCase {
@@ -28,14 +31,25 @@ export interface ScenarioCase {
 export const describeScenarioCase = ({ scenario, service, target }: ScenarioCase, victim: string): string =>
   scenario.message(victim, service.anchor.isSingle ? 'fails over' : 'keeps running', target);
 
+/** Returns the fields of a case's record that are known before it runs. */
+export const planRecord = ({ name, scenario: { source, buildsOn, hint }, service }: ScenarioCase) => ({
+  resource: service.id,
+  scenario: name,
+  source,
+  buildsOn,
+  hint,
+});
+
 /** Drives a cluster through one scenario and records what happens. It decides no verdict. */
 export class ScenarioExecutor {
-  /** One per injected fault. */
-  readonly histories: FaultHistory[] = [];
-  /** The problems that prevented a fault from being injected. */
-  readonly violations: Violation[] = [];
   /** The guest that the fault targeted. */
   victim = 'its node';
+  /** Set if the fault found no process to kill. */
+  hasNoProcess = false;
+  /** One per injected fault. */
+  readonly #histories: FaultHistory[] = [];
+  /** The problems that prevented a fault from being injected. */
+  readonly #violations: Violation[] = [];
   readonly #run: CheckRun;
   readonly #case: ScenarioCase;
 
@@ -47,24 +61,44 @@ export class ScenarioExecutor {
   /**
    * @param on - the guest that the fault should target
    * @param previousVictim - set if the previous scenario has just injected this scenario's initial fault
-   * @returns `cut short` if the cluster did not recover from one fault well enough for the next
    * @throws InterruptedError
    */
-  async run(on?: string, previousVictim?: string): Promise<'complete' | 'cut short' | 'no process'> {
-    try {
-      return (await this.#injectAll(on, previousVictim)) ? 'complete' : 'cut short';
-    } catch (error) {
-      if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
-      const { message, cause } = error;
-      if (cause instanceof NoProcessError) return 'no process';
-      const detail = error instanceof IneffectiveFaultError ? `the fault did not take effect: ${message}` : message;
-      this.violations.push(
-        error instanceof FirstRequestFailedError
-          ? { type: 'unhealthy', detail, phase: 'setup' }
-          : { type: 'inconclusive', detail },
-      );
-      return 'cut short';
-    }
+  async record(on?: string, previousVictim?: string): Promise<ScenarioRecord> {
+    const { tested, runner, options, shared } = this.#run;
+    await this.#run.resetIfDirty();
+    const from = Date.now();
+    const isComplete = await this.#injectAll(on, previousVictim).catch((error: unknown) => this.#recordError(error));
+    const primitives = this.#case.service.resources.flatMap((resource) => resource.primitives);
+    // Another service's slow stop does not explain this one's outage.
+    const isOwnResource = (id?: string) => id === undefined || primitives.some((primitive) => primitive.id === id);
+    const events = runner.events().filter(({ at }) => at >= from);
+    return {
+      ...planRecord(this.#case),
+      subject: describeScenarioCase(this.#case, this.victim),
+      isCutShort: !isComplete,
+      from,
+      to: Date.now(),
+      histories: this.#histories,
+      events: runner.loggedEvents().filter(({ at, resource }) => at >= from && isOwnResource(resource)),
+      settings: shared.failoverSettings,
+      violations: [
+        ...this.#violations,
+        ...findSlowActions(events, tested.resources),
+        ...(options.clients ? [] : await findUnreadableFiles(tested, this.#histories.at(-1))),
+      ],
+    };
+  }
+
+  /** @throws errors that are unrelated to the cluster's behaviour */
+  #recordError(error: unknown): false {
+    if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
+    const { message, cause } = error;
+    const detail = error instanceof IneffectiveFaultError ? `the fault did not take effect: ${message}` : message;
+    if (cause instanceof NoProcessError) this.hasNoProcess = true;
+    else if (error instanceof FirstRequestFailedError)
+      this.#violations.push({ type: 'unhealthy', detail, phase: 'setup' });
+    else this.#violations.push({ type: 'inconclusive', detail });
+    return false;
   }
 
   /** @returns whether every fault was injected */
@@ -115,7 +149,7 @@ export class ScenarioExecutor {
       hasConverged(history) && (await this.#listActiveGuests(resource)).includes(this.victim);
     for (let count = 1; count < times; count++) {
       await this.#inject({ faults, isRepeat: count > 1, shouldKeepFault: hasStayed });
-      const lastAction = this.histories.at(-1)?.periods.at(-1)?.after;
+      const lastAction = this.#histories.at(-1)?.periods.at(-1)?.after;
       if (lastAction !== 'fault') return lastAction !== 'setup';
     }
     await this.#inject({ faults, isRepeat: times > 1, reaction: 'moves' });
@@ -132,7 +166,7 @@ export class ScenarioExecutor {
     this.#run.hasHadFault = true;
     const source = await startMeasurement(tested, runner, options, resources);
     const history = await runFaultTest(tested, runner, { ...faultTest, resources, source });
-    this.histories.push({ ...history, isPreparation });
+    this.#histories.push({ ...history, isPreparation });
     return hasConverged(history);
   }
 }

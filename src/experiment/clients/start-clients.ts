@@ -57,14 +57,7 @@ export const getRequestIntervalMs = (fastestRequestMs: number): number =>
 const rangeSize = 1_000_000;
 
 /** The clients' initial request failed, before any fault was injected. */
-export class FirstRequestFailedError extends LabError {
-  readonly f: ClientOperation['f'];
-
-  constructor(message: string, f: ClientOperation['f']) {
-    super(message);
-    this.f = f;
-  }
-}
+export class FirstRequestFailedError extends LabError {}
 
 /** A handle to the user's running client programs. */
 export interface RunningClients extends RequestSource {
@@ -78,8 +71,8 @@ export interface RunningClients extends RequestSource {
 export interface ClientLoopOptions {
   readonly sendRequest: ClientRequestSender;
   readonly log: (line: JepsenHistoryLine) => void;
-  /** False for read-only clients, which only test availability. */
-  readonly hasWriter: boolean;
+  /** The clients' names, for error messages. Read-only clients, which only test availability, have no `write`. */
+  readonly programs: { readonly read: string; readonly write?: string };
   readonly maxDowntimeMs: number;
   readonly signal?: AbortSignal;
 }
@@ -194,26 +187,26 @@ class RequestRecorder {
    * @throws LabError
    */
   async initialize(): Promise<void> {
-    const { hasWriter } = this.#options;
+    const { read, write } = this.#options.programs;
     const sendOrThrow = async (f: ClientOperation['f'], name: string) => {
       const failure = await this.send(f);
       if (failure !== undefined)
-        throw new FirstRequestFailedError(`the first ${name} failed before any fault was injected: ${failure}`, f);
+        throw new FirstRequestFailedError(`${name} failed before any fault was injected: ${failure}`);
     };
     // Without a writer, any numbers in a response are meaningless.
-    if (!hasWriter) this.#range = { first: 0, end: 0 };
-    await sendOrThrow('read', 'read');
-    if (!hasWriter) return;
+    if (write === undefined) this.#range = { first: 0, end: 0 };
+    await sendOrThrow('read', `${read}: the first read`);
+    if (write === undefined) return;
     // Drop this read from the operations because it contains numbers from earlier runs.
     const highest = (this.operations.pop()?.numbers ?? []).reduce((a, b) => Math.max(a, b), -1);
     this.#nextValue = Math.ceil((highest + 1) / rangeSize) * rangeSize;
     this.#range = { first: this.#nextValue, end: this.#nextValue + rangeSize };
-    await sendOrThrow('add', 'write');
+    await sendOrThrow('add', `${write}: the first write`);
   }
 
   /** Returns the kinds of request to start now. */
   listDueKinds(): readonly ClientOperation['f'][] {
-    const due = this.#options.hasWriter ? { add: true, read: this.#isReadDue() } : { add: false, read: true };
+    const due = this.#options.programs.write ? { add: true, read: this.#isReadDue() } : { add: false, read: true };
     return (['add', 'read'] as const).filter((f) => due[f] && this.#canSend(f));
   }
 

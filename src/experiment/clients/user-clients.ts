@@ -7,7 +7,6 @@ import type { ClientConfig } from './client-options.ts';
 import {
   type ClientRequestSender,
   type JepsenHistoryLine,
-  FirstRequestFailedError,
   type RunningClients,
   startClients,
 } from './start-clients.ts';
@@ -40,10 +39,6 @@ export function startUserClients(
     const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
     return { answered: false, message: redactSecrets(error ?? failure) };
   };
-  const options = { sendRequest, log, hasWriter: write !== undefined, maxDowntimeMs: maxDowntime, signal };
-  return startClients(options).catch((error: unknown) => {
-    if (!(error instanceof FirstRequestFailedError)) throw error;
-    const program = error.f === 'add' && write ? write : read;
-    throw new FirstRequestFailedError(`${relative('', program)}: ${error.message}`, error.f);
-  });
+  const programs = { read: relative('', read), write: write && relative('', write) };
+  return startClients({ sendRequest, log, programs, maxDowntimeMs: maxDowntime, signal });
 }

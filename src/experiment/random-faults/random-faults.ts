@@ -11,7 +11,7 @@ import { invalidInput } from '../../model/errors.ts';
 import { resolveClientConfig, type ClientOptions, toClientCliArgs } from '../clients/client-options.ts';
 import { warnIfEmulated } from '../run/testbed.ts';
 import type { Experiment } from '../run/experiment.ts';
-import { type LabCheckpoint, createCheckpoint, restoreAndDeleteCheckpoint } from '../run/checkpoint.ts';
+import { type LabCheckpoint, createCheckpoint } from '../run/checkpoint.ts';
 import { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { FaultCommandArgs } from '../run/run-fault-test.ts';
 import { shrinkFailingSequence } from './shrink.ts';
@@ -92,7 +92,7 @@ export function runRandomFaults(
       return shortest;
     } finally {
       if (saved && mustRestore) {
-        const reason = await restoreAndDeleteCheckpoint(saved, true);
+        const reason = await saved.restoreAndRemove(true);
         if (reason !== undefined) emitNotice(session, reason);
       } else await saved?.remove();
     }

@@ -6,6 +6,8 @@ import { buildInitialEvents, parseClusterEvents, type JournalParsers } from '../
 import { type TimelineLane, buildTimelineLanes } from './lanes.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
 import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
+import type { TimedRequest } from '../history/requests.ts';
+import type { TimeSpan } from '../../util/time-span.ts';
 
 /** A line of output and its arrival time, in epoch milliseconds. */
 export interface TestOutputLine {
@@ -16,23 +18,16 @@ export interface TestOutputLine {
 }
 
 /** A client request as stored in the report (see experiment/clients/). */
-export interface ClientRequestRecord {
+export interface ClientRequestRecord extends TimedRequest {
   readonly is: 'write' | 'read';
-  readonly from: number;
-  readonly to: number;
-  readonly answered: boolean;
   /** The service instance that responded. Empty if unknown. */
   readonly by: string;
-  /** Why the request failed. */
-  readonly error?: string;
   /** Set for an acknowledged write that is missing from, or duplicated in, a later read. */
   readonly wrong?: 'lost' | 'twice';
 }
 
 /** An interval in which the clients observed a problem. */
-export interface ClientIncident {
-  readonly from: number;
-  readonly to: number;
+export interface ClientIncident extends TimeSpan {
   readonly message: string;
 }
 
@@ -88,17 +83,24 @@ export interface ReportData {
   readonly log: readonly ReportLogEntry[];
 }
 
+/** What a scenario adds to its report. Times are in epoch milliseconds. */
+export interface ReportContents {
+  /** The agent actions that lab invoked directly. */
+  readonly actions: AgentAction[];
+  readonly judged: TimedVerdict[];
+  /** The remarks below the verdicts. */
+  readonly notes: string[];
+  /** The worker clusters' recordings. */
+  readonly workers: ReportData[];
+}
+
 /** The experiment runner's contribution to a report. */
-export interface ExperimentReportInput extends Pick<ReportData, 'passed' | 'isLive' | 'seed' | 'clients' | 'notes'> {
+export interface ExperimentReportInput
+  extends Pick<ReportData, 'passed' | 'isLive' | 'seed' | 'clients'>, Partial<ReportContents> {
   readonly command?: string;
   readonly failures: readonly string[];
   /** What the scenario did or printed. */
   readonly output: readonly TestOutputLine[];
-  /** The agent actions that lab invoked directly. Times are in epoch milliseconds, as in `judged`. */
-  readonly actions?: readonly AgentAction[];
-  readonly judged?: readonly TimedVerdict[];
-  /** The worker clusters' recordings. */
-  readonly workers?: readonly ReportData[];
 }
 
 /** The recorder's contribution to a report. */

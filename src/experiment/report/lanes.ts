@@ -1,9 +1,8 @@
 import type { ClusterEvent, TimedClusterEvent } from '../history/events.ts';
+import type { TimeSpan } from '../../util/time-span.ts';
 
 /** An interval spent in one state, in milliseconds since the test started. */
-interface Span {
-  readonly from: number;
-  readonly to: number;
+interface Span extends TimeSpan {
   readonly state: ClusterEvent['state'];
 }
 

@@ -1,22 +1,15 @@
 import { shiftSpans, type TimeSpan } from '../../util/time-span.ts';
-import type { OutagePhases } from '../verdict/outage-phases.ts';
+import type { ScenarioFigures } from '../verdict/measure.ts';
+import type { OutageBreakdown } from './wording/outage.ts';
 
-/** A scenario's figures as the report shows them. See `ScenarioResult` for the fields. */
-interface VerdictFigures {
-  readonly downtimeMs?: number;
-  readonly stream?: string;
-  readonly totalDowntimeMs?: number;
-  readonly phases?: OutagePhases;
-  readonly breakdown?: string;
-  readonly caveat?: string;
+/** A scenario's figures as the report shows them. */
+interface VerdictFigures extends ScenarioFigures, OutageBreakdown {
   /** The formatted figures, keyed by column title. */
   readonly cells: Readonly<Record<string, string>>;
 }
 
 /** The verdict and time range of a `lab check` scenario or a random fault. */
-export interface TimedVerdict {
-  readonly from: number;
-  readonly to: number;
+export interface TimedVerdict extends TimeSpan {
   readonly verdict: 'passed' | 'failed' | 'unknown' | 'warning' | 'skipped';
   readonly message: string;
   /** When the failure was established. The scenario then continues through recovery. */

@@ -8,23 +8,6 @@ import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import { type LabContext, toQuietContext } from '../../context/context.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
 
-/** A snapshot of a lab, taken before any fault was injected. */
-export interface LabCheckpoint {
-  /** The snapshot's name. */
-  readonly name: string;
-  /**
-   * Restores the snapshot and waits for the cluster.
-   * @throws LabError
-   */
-  readonly restore: () => Promise<void>;
-  /**
-   * Like `restore`, but works even after Ctrl-C.
-   * @throws LabError
-   */
-  readonly restoreOnExit: () => Promise<void>;
-  readonly remove: () => Promise<void>;
-}
-
 /** The guests' files were restored, but the cluster did not become healthy. */
 export class UnhealthyAfterRestoreError extends LabError {}
 
@@ -62,89 +45,89 @@ export async function createCheckpoint(
   await saveSnapshot(toQuietContext(context), name);
   // The guests were paused for the snapshot, so their connections may have dropped.
   await tested.observer.disconnect();
-  return withHintOnForcedStop(context, openCheckpoint(tested, name, isHealthy));
+  const checkpoint = new LabCheckpoint(tested, name, isHealthy);
+  context.session.broken?.addEventListener('abort', checkpoint.printRestoreHint);
+  return checkpoint;
 }
 
-/** Prints the command that restores a checkpoint if a forced stop, which also ends any restore, leaves it behind. */
-function withHintOnForcedStop({ session }: LabContext, checkpoint: LabCheckpoint): LabCheckpoint {
-  const command = appendLabSelectionFlags(`lab snapshot restore ${checkpoint.name} --yes`, session);
-  const printHint = () => emitNotice(session, `the lab has not been restored; to restore it, run: ${command}`);
-  session.broken?.addEventListener('abort', printHint);
-  return {
-    ...checkpoint,
-    remove() {
-      session.broken?.removeEventListener('abort', printHint);
-      return checkpoint.remove();
-    },
+/** A snapshot of a lab, taken before any fault was injected. */
+export class LabCheckpoint {
+  /** The snapshot's name. */
+  readonly name: string;
+  readonly #tested: ClusterUnderTest;
+  readonly #isHealthy: boolean;
+
+  /** @param isHealthy - see `createCheckpoint` */
+  constructor(tested: ClusterUnderTest, name: string, isHealthy = true) {
+    this.name = name;
+    this.#tested = tested;
+    this.#isHealthy = isHealthy;
+  }
+
+  /** A forced stop also ends any restore, and leaves the snapshot behind. */
+  readonly printRestoreHint = (): void => {
+    const { session } = this.#tested.context;
+    const command = appendLabSelectionFlags(`lab snapshot restore ${this.name} --yes`, session);
+    emitNotice(session, `the lab has not been restored; to restore it, run: ${command}`);
   };
-}
 
-/**
- * Wraps an existing snapshot as a checkpoint.
- * @param isHealthy - see `createCheckpoint`
- */
-export function openCheckpoint(tested: ClusterUnderTest, name: string, isHealthy = true): LabCheckpoint {
-  const { context } = tested;
-
-  async function restore(cluster: ClusterUnderTest): Promise<void> {
+  /**
+   * Restores the snapshot and waits for the cluster.
+   * @throws LabError
+   */
+  async restore(cluster = this.#tested): Promise<void> {
+    const { context, inspection, initialView } = cluster;
     const start = () =>
       startClusterNodes(cluster).catch((error: unknown) => {
-        throw isExpectedFailure(error) && error.exitCode === 1
-          ? new UnhealthyAfterRestoreError(error.message, error.hint)
-          : error;
+        if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
+        throw new UnhealthyAfterRestoreError(error.message, error.hint);
       });
-    await restoreWithoutPrompt(toQuietContext(cluster.context), name, {}, start);
+    await restoreWithoutPrompt(toQuietContext(context), this.name, {}, start);
     await cluster.observer.disconnect();
     const recorder = new HistoryRecorder(cluster);
     // A cluster that cannot become healthy only needs to settle.
-    const limits = isHealthy
-      ? { steadyMs: cluster.inspection.stabilityWindowMs }
+    const limits = this.#isHealthy
+      ? { steadyMs: inspection.stabilityWindowMs }
       : { reactionTimeoutMs: 0, responseTimeoutMs: 0 };
-    const isInterrupted = context.session.signal?.aborted;
+    const isInterrupted = this.#tested.context.session.signal?.aborted;
     const hasRecovered = await recorder.waitUntilHealthy(isInterrupted ? { maxBusyMs: interruptedWaitMs } : limits);
-    if (!isHealthy || (isInterrupted && !hasRecovered)) return;
-    if (hasRecovered) return clearRestoreFailures(cluster, recorder.lastSample.reported.failed);
-    await recorder.collectEvidence();
-    const { message } = summarizeHistory(recorder.history);
-    const reboot = hasContainerGuests(context.lab) ? ', which rebooted its guests' : '';
-    throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored${reboot}: ${message}`);
+    if (!this.#isHealthy || (isInterrupted && !hasRecovered)) return;
+    if (!hasRecovered) {
+      await recorder.collectEvidence();
+      const { message } = summarizeHistory(recorder.history);
+      const reboot = hasContainerGuests(context.lab) ? ', which rebooted its guests' : '';
+      throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored${reboot}: ${message}`);
+    }
+    // Containers boot from a snapshot as if after a crash, so a database may fail its first probe.
+    if (inspection.cleanUp && recorder.lastSample.reported.failed.length > 0 && !initialView.failed?.length)
+      await runOrThrow(cluster.firstNode, inspection.cleanUp, { timeoutMs: 300_000 });
   }
-  return {
-    name,
-    restore: () => restore(tested),
-    restoreOnExit: () => restore(tested.forCleanup()),
-    remove: () =>
-      deleteSnapshot({ ...context, session: { ...toQuietSession(context.session), signal: undefined } }, name),
-  };
-}
 
-/** Clears the failed database probes that a restore causes: containers boot from a snapshot as if after a crash. */
-async function clearRestoreFailures(
-  { firstNode, inspection, initialView }: ClusterUnderTest,
-  failed: readonly string[],
-) {
-  if (!inspection.cleanUp || failed.length === 0 || initialView.failed?.length) return;
-  await runOrThrow(firstNode, inspection.cleanUp, { timeoutMs: 300_000 });
-}
-
-/**
- * Restores a lab and deletes its snapshot. The snapshot is kept if the guests' files may not have been restored.
- * @param wasHealthy - false if the cluster was already unhealthy, so it may fail to start again
- * @returns an error message, or undefined on success
- */
-export async function restoreAndDeleteCheckpoint(
-  checkpoint: LabCheckpoint,
-  wasHealthy: boolean,
-): Promise<string | undefined> {
-  let errorMessage: string | undefined;
-  try {
-    await checkpoint.restoreOnExit();
-  } catch (error) {
-    if (!isExpectedFailure(error)) throw error;
-    if (!(error instanceof UnhealthyAfterRestoreError))
-      return `${error.message}; to retry, run: lab snapshot restore ${checkpoint.name}`;
-    if (wasHealthy) errorMessage = `${error.message}; fix the cause, then run: lab up`;
+  /**
+   * Restores the lab even after Ctrl-C, and deletes the snapshot unless the guests' files may not have been restored.
+   * @param wasHealthy - false if the cluster was already unhealthy, so it may fail to start again
+   * @returns an error message, or undefined on success
+   */
+  async restoreAndRemove(wasHealthy: boolean): Promise<string | undefined> {
+    let errorMessage: string | undefined;
+    try {
+      await this.restore(this.#tested.forCleanup());
+    } catch (error) {
+      if (!isExpectedFailure(error)) throw error;
+      if (!(error instanceof UnhealthyAfterRestoreError))
+        return `${error.message}; to retry, run: lab snapshot restore ${this.name}`;
+      if (wasHealthy) errorMessage = `${error.message}; fix the cause, then run: lab up`;
+    }
+    await this.remove();
+    return errorMessage;
   }
-  await checkpoint.remove();
-  return errorMessage;
+
+  remove(): Promise<void> {
+    const { context } = this.#tested;
+    context.session.broken?.removeEventListener('abort', this.printRestoreHint);
+    return deleteSnapshot(
+      { ...context, session: { ...toQuietSession(context.session), signal: undefined } },
+      this.name,
+    );
+  }
 }

@@ -1,9 +1,8 @@
 import { LabError } from '../../model/errors.ts';
-import type { LoggedClusterEvent, TimedClusterEvent } from '../history/events.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
-import type { AgentAction } from '../history/actions.ts';
-import type { ReportData, TestOutputLine, TimedVerdict } from '../report/data.ts';
+import type { TestOutputLine, ReportContents } from '../report/data.ts';
+import type { Recording } from './recording.ts';
 
 /** Anything that `runExperiment` records and writes a report about. */
 export interface Experiment {
@@ -18,7 +17,7 @@ export interface Experiment {
    */
   readonly scenario: (runner: ExperimentRunner) => Promise<void>;
   /** If set, the experiment gets no page of its own, and its timeline becomes part of this runner's report. */
-  readonly parent?: Pick<ExperimentRunner, 'addTimeline'>;
+  readonly parent?: ExperimentRunner;
   /** Explains what an interrupted scenario may leave behind and how to repair it. */
   readonly interruptHint?: string;
   /** Receives each line that the scenario logs, and its time in milliseconds since the experiment started. */
@@ -28,11 +27,9 @@ export interface Experiment {
 }
 
 /** The interface through which a scenario logs its activity, starts clients and reports its verdicts. */
-export interface ExperimentRunner {
-  /** When the recording started, in epoch milliseconds. */
-  readonly began: number;
-  /** The report directory. */
-  readonly directory: string;
+export interface ExperimentRunner extends Pick<Recording, 'began' | 'directory' | 'events' | 'loggedEvents'> {
+  /** The scenario appends to these lists. */
+  readonly report: ReportContents;
   /** The scenario must stop when this signal aborts. */
   readonly signal?: AbortSignal;
   /**
@@ -42,18 +39,6 @@ export interface ExperimentRunner {
   readonly log: (text: string, at?: number) => void;
   /** Logs an action that lab takes to repair the cluster after a fault. */
   readonly logRepair: (text: string) => void;
-  /** Records an agent call that was not made by the cluster. Times are in epoch milliseconds. */
-  readonly recordAction: (action: AgentAction) => void;
-  /** Records a verdict in the report. Times are in epoch milliseconds. */
-  readonly recordVerdict: (judged: TimedVerdict) => void;
-  /** Adds a remark below the report's verdicts. */
-  readonly addNote: (text: string) => void;
-  /** Returns the guest and resource state changes so far. */
-  readonly events: () => readonly TimedClusterEvent[];
-  /** Like `events`, but includes what each guest logged, even if it repeats or contradicts another. */
-  readonly loggedEvents: () => readonly LoggedClusterEvent[];
-  /** Includes a worker cluster's recording in the report. */
-  readonly addTimeline: (data: ReportData) => void;
   /**
    * Writes the report in its current state.
    * @param isLive - whether the page should reload automatically

@@ -39,16 +39,16 @@ export interface Recording {
   readonly began: number;
   /** Returns the guest and resource state changes so far, with times in epoch milliseconds. */
   readonly events: () => readonly TimedClusterEvent[];
-  /** See `ExperimentRunner.loggedEvents`. */
+  /** Like `events`, but includes what each guest logged, even if it repeats or contradicts another. */
   readonly loggedEvents: () => readonly LoggedClusterEvent[];
   /** Writes an interim report. */
   readonly writeReport: (outcome: ExperimentReportInput) => void;
   /**
    * Stops recording and writes the final report. Diagnostic files are collected unless the run is known to have
    * passed.
-   * @param onData - if set, receives the report's data, and no page is written
+   * @param timelines - if set, the report's data is appended to this list, and no page is written
    */
-  readonly end: (outcome: ExperimentReportInput, onData?: (data: ReportData) => void) => Promise<void>;
+  readonly end: (outcome: ExperimentReportInput, timelines?: ReportData[]) => Promise<void>;
 }
 
 /**
@@ -87,24 +87,18 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const hasLabFile = session.chosen.file !== undefined;
   const fixed = { name, guests, versions, initialView, began, labFile: hasLabFile ? redactSecrets(lab.source) : '' };
 
-  function writeReport(
-    outcome: ExperimentReportInput,
-    ms = Date.now() - began,
-    onData?: (data: ReportData) => void,
-  ): void {
+  function writeReport(outcome: ExperimentReportInput, ms = Date.now() - began, timelines?: ReportData[]): void {
     const recorded = { ...fixed, ms, calls: readCallLog(callLogPath), journals: journals() };
     const { workers = [], ...own } = outcome;
     const data = buildReportData(own, recorded, adapter);
     writeTrackedFile(join(directory, 'timeline.log'), renderTimelineLog(data));
-    if (onData) {
-      onData(data);
-      return;
-    }
+    timelines?.push(data);
+    if (timelines) return;
     writeReportPage(directory, appendWorkerTimelines(data, workers));
     for (const warning of writeReportIndex()) emitNotice(session, warning);
   }
 
-  async function end(outcome: ExperimentReportInput, onData?: (data: ReportData) => void): Promise<void> {
+  async function end(outcome: ExperimentReportInput, timelines?: ReportData[]): Promise<void> {
     // Exclude the time spent writing the report.
     const ms = Date.now() - began;
     for (const follower of healthFollowers) follower.stop();
@@ -115,7 +109,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
     for (const { host, clusterLog } of logFollowers)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
     for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), redactSecrets(text));
-    writeReport(outcome, ms, onData);
+    writeReport(outcome, ms, timelines);
   }
 
   const isRelevant = createEventLineFilter(adapter);

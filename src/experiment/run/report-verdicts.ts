@@ -32,7 +32,7 @@ export function addOutcomeToReport(
     const { verdict, downtimeMs, stream, totalDowntimeMs, phases, breakdown, caveat } = result;
     const cells = Object.fromEntries(Object.values(figureColumns).map(({ title, format }) => [title, format(result)]));
     const figures = { downtimeMs, stream, totalDowntimeMs, phases, breakdown, caveat, cells };
-    runner.recordVerdict({
+    runner.report.judged.push({
       from,
       to,
       failedAt,

@@ -2,8 +2,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertNotInterrupted } from '../../context/session.ts';
 import { InterruptedError, LabError } from '../../model/errors.ts';
-import type { AgentAction } from '../history/actions.ts';
-import type { ReportData, TimedVerdict, TestOutputLine } from '../report/data.ts';
+import type { TestOutputLine, ReportContents } from '../report/data.ts';
 import type { RunningClients, JepsenHistoryLine } from '../clients/start-clients.ts';
 import { mergeClientActivity } from '../report/client-activity.ts';
 import { startUserClients } from '../clients/user-clients.ts';
@@ -29,27 +28,37 @@ export interface Testbed {
  */
 export async function runExperiment(testbed: Testbed, experiment: Experiment): Promise<ExperimentResult> {
   const { name, command, seed, isRecordOnly } = experiment;
-  const { signal } = testbed;
   const recording = await testbed.record(name);
-  const { began, directory, events, loggedEvents } = recording;
+  const { began, directory } = recording;
   const report = join(directory, 'report.html');
-  const { logged, warnings, methods } = createActivityLog(({ at, text }) => experiment.onLine?.(text, at - began));
+  const contents: ReportContents = { actions: [], judged: [], notes: [], workers: [] };
+  const output: TestOutputLine[] = [];
+  const failures: string[] = [];
+  const warnings: string[] = [];
   const clientRuns: RunningClients[] = [];
   const getOutcome = () => {
     const histories = clientRuns.map(({ history }) => history);
-    return { ...logged, command, seed, clients: mergeClientActivity(histories, began) };
+    return { ...contents, output, failures, command, seed, clients: mergeClientActivity(histories, began) };
+  };
+  const addLine = (line: TestOutputLine) => {
+    output.push(line);
+    experiment.onLine?.(line.text, line.at - began);
   };
   const runner: ExperimentRunner = {
-    began,
-    directory,
-    signal,
-    events,
-    loggedEvents,
-    ...methods,
+    ...recording,
+    signal: testbed.signal,
+    report: contents,
+    log: (text, at = Date.now()) => addLine({ at, text }),
+    logRepair: (text) => addLine({ at: Date.now(), text, isRepair: true }),
+    addFailure: (message) => void failures.push(message),
+    addWarning(message) {
+      warnings.push(message);
+      contents.notes.push(`Warning: ${message}`);
+    },
     writeReport: (isLive) => recording.writeReport({ ...getOutcome(), isLive }),
     async startClients(config) {
       const log = createJepsenLog(directory, clientRuns.length + 1);
-      const clients = await startUserClients(config, await testbed.environment(), log, signal);
+      const clients = await startUserClients(config, await testbed.environment(), log, testbed.signal);
       clientRuns.push(clients);
       return clients;
     },
@@ -61,16 +70,15 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   try {
     error = await experiment.scenario(runner).then(() => undefined, describeScenarioError);
     assertNotInterrupted(testbed);
-    if (error !== undefined) logged.failures.unshift(error);
-    passed = isRecordOnly ? undefined : logged.failures.length === 0;
+    if (error !== undefined) failures.unshift(error);
+    passed = isRecordOnly ? undefined : failures.length === 0;
   } catch (thrown) {
     throw thrown instanceof InterruptedError ? addInterruptHint(thrown, experiment, report) : thrown;
   } finally {
     for (const clients of clientRuns) await clients.stop();
     ms = Date.now() - began;
-    await recording.end({ ...getOutcome(), passed }, experiment.parent?.addTimeline);
+    await recording.end({ ...getOutcome(), passed }, experiment.parent?.report.workers);
   }
-  const { failures, output } = logged;
   return { failures, warnings, error, output, failedActions: describeFailedActions(recording), ms, report };
 }
 
@@ -86,35 +94,6 @@ function createJepsenLog(directory: string, number: number): (line: JepsenHistor
   const path = join(directory, number === 1 ? 'history.jsonl' : `history-${number}.jsonl`);
   writeTrackedFile(path, '');
   return (line) => appendFileSync(path, `${JSON.stringify(line)}\n`);
-}
-
-/** Returns the lists that a scenario fills for its report, and the runner's methods that fill them. */
-function createActivityLog(onLine: (line: TestOutputLine) => void) {
-  const output: TestOutputLine[] = [];
-  const actions: AgentAction[] = [];
-  const judged: TimedVerdict[] = [];
-  const failures: string[] = [];
-  const notes: string[] = [];
-  const workers: ReportData[] = [];
-  const warnings: string[] = [];
-  const addLine = (line: TestOutputLine) => {
-    output.push(line);
-    onLine(line);
-  };
-  const methods = {
-    log: (text, at = Date.now()) => addLine({ at, text }),
-    logRepair: (text) => addLine({ at: Date.now(), text, isRepair: true }),
-    recordAction: (action) => void actions.push(action),
-    recordVerdict: (verdict) => void judged.push(verdict),
-    addFailure: (message) => void failures.push(message),
-    addWarning(message) {
-      warnings.push(message);
-      notes.push(`Warning: ${message}`);
-    },
-    addNote: (text) => void notes.push(text),
-    addTimeline: (data) => void workers.push(data),
-  } satisfies Partial<ExperimentRunner>;
-  return { logged: { output, actions, judged, failures, notes, workers }, warnings, methods };
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {

@@ -31,7 +31,7 @@ function createQueue({ testsAgents = false } = {}) {
     resetIfDirty: () => Promise.resolve(),
     canRestore: true,
     isSelected: () => testsAgents,
-    listener: { onResource: vi.fn() },
+    listener: { onEvent: vi.fn() },
     addGap: (what: string, why: string) => void notTested.push(`${what}: ${why}`),
   } as unknown as CheckRun;
   const selected = ['standby', 'power', 'pause', 'disk-errors'];
@@ -87,7 +87,7 @@ test('announces a service even if the run is aborted before its agents are teste
 
   await expect(runAll()).rejects.toThrow('the restore failed');
 
-  expect(run.listener.onResource).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ resource: 'web' }));
+  expect(run.listener.onEvent).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ resource: 'web' }));
   expect(notTested).toContain('agent scenarios for web: the run was aborted');
 });
 

@@ -7,7 +7,7 @@ import { computeClusterCount, listPossibleWorkers } from '../../../src/experimen
 import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
 import type { ClusterService } from '../../../src/experiment/clusters/services.ts';
 import { listScenarioTargets } from '../../../src/experiment/check/cluster-scenario-runner.ts';
-import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
+import type { CheckRun, CheckInfoEvent } from '../../../src/experiment/check/check-run.ts';
 import { clusterScenarios } from '../../../src/experiment/check/scenarios/cluster.ts';
 import { serviceScenarios } from '../../../src/experiment/check/scenarios/service.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
@@ -16,13 +16,9 @@ describe('parallel work', () => {
   function createListeners() {
     const printed: string[] = [];
     const progress: string[] = [];
-    const ignore = () => {};
     const createListener = createOrderedListenerFactory({
-      onInfo: ({ message }) => void printed.push(message),
+      onEvent: (event) => void printed.push((event as CheckInfoEvent).message),
       onProgress: (text) => void progress.push(text),
-      onResource: ignore,
-      onRecord: ignore,
-      onGap: ignore,
     });
     return { printed, progress, first: createListener(), second: createListener(), third: createListener() };
   }
@@ -31,14 +27,14 @@ describe('parallel work', () => {
   test('prints a line as soon as all earlier work has finished', () => {
     const { printed, first, second, third } = createListeners();
 
-    third.onInfo(note('c'));
+    third.onEvent(note('c'));
     third.end();
-    second.onInfo(note('b1'));
-    first.onInfo(note('a'));
+    second.onEvent(note('b1'));
+    first.onEvent(note('a'));
     expect(printed).toEqual(['a']);
 
     first.end();
-    second.onInfo(note('b2'));
+    second.onEvent(note('b2'));
     expect(printed).toEqual(['a', 'b1', 'b2']);
 
     second.end();

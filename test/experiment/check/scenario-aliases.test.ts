@@ -28,7 +28,7 @@ test('--json and --junit report a renamed scenario under its older name', () => 
   onTestFinished(() => write.mockRestore());
   const fix = { message: 'add a monitor', verifiedWith: 'initial-health' };
 
-  for (const result of results) createJsonCheckView().onResult({ ...result, repeats: 'port-in-use', fix });
+  for (const result of results) createJsonCheckView().onEvent({ ...result, repeats: 'port-in-use', fix });
 
   expect(JSON.parse(String(write.mock.calls[0]?.[0]))).toMatchObject({
     scenario: 'files-gone',

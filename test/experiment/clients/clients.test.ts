@@ -19,8 +19,16 @@ import { collectRequests } from '../../../src/experiment/run/measurement.ts';
 import { findLostWrites } from '../../../src/experiment/verdict/checkers/lost-writes.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 
+const readOnly = { programs: { read: 'read.sh' } };
+
 const start = (sendRequest: ClientRequestSender, options: Partial<ClientLoopOptions> = {}) =>
-  startClients({ sendRequest, log() {}, hasWriter: true, maxDowntimeMs: 60_000, ...options });
+  startClients({
+    sendRequest,
+    log() {},
+    programs: { read: 'read.sh', write: 'write.sh' },
+    maxDowntimeMs: 60_000,
+    ...options,
+  });
 
 /** Stops the clients and has them read all data. */
 const finish = (clients: RequestSource) => clients.measure(() => true, true);
@@ -78,7 +86,7 @@ test('the clients take turns, also while their requests fail at once', async () 
     if (isUp) await setTimeout(40);
     return { answered: isUp, message: '' };
   };
-  const clients = await start(sendRequest, { hasWriter: false });
+  const clients = await start(sendRequest, readOnly);
 
   isUp = false;
   await expect.poll(() => clients.history.operations.length, { timeout: 30_000 }).toBeGreaterThan(5);
@@ -106,7 +114,7 @@ test.for([
 test('a service that answers at once is sent requests at the highest rate', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const clients = await start(async () => ({ answered: true, message: '' }), { hasWriter: false });
+  const clients = await start(async () => ({ answered: true, message: '' }), readOnly);
   onTestFinished(clients.stop);
   const sent = clients.history.operations.length;
 
@@ -128,7 +136,7 @@ test('a recovery is noticed while all clients are stuck in earlier requests', as
     await once(released.signal, 'abort');
     return { answered: false, message: 'timed out' };
   };
-  const clients = await start(sendRequest, { hasWriter: false });
+  const clients = await start(sendRequest, readOnly);
   requestsToHang = 4;
   await expect.poll(() => stuckRequests, { timeout: 30_000 }).toBe(4);
   const seen = clients.history.operations.length;
@@ -210,7 +218,7 @@ test.for([true, false])(
   async (hasWriter) => {
     let reads = 0;
     const { sendRequest } = createStore((f) => f === 'read' && ++reads % 2 === 0);
-    const clients = await start(sendRequest, { hasWriter, maxDowntimeMs: 1000 });
+    const clients = await start(sendRequest, { ...(!hasWriter && readOnly), maxDowntimeMs: 1000 });
     const history = buildTestHistory([]);
 
     const violations = checkHistory({ ...history, ...(await collectRequests(clients, history)) });

@@ -10,7 +10,7 @@ import { addOutcomeToReport } from '../../../src/experiment/run/report-verdicts.
 export function buildMeasuredReportFixture(): ReportData {
   const name = 'check/cluster-2';
   const judged: TimedVerdict[] = [];
-  const runner = { recordVerdict: (verdict) => void judged.push(verdict) } as ExperimentRunner;
+  const runner = { report: { judged } } as ExperimentRunner;
   for (const outcome of judgeRecords([buildMeasuredRecord('clients')]).outcomes)
     addOutcomeToReport(runner, outcome, name);
   const guests = ['a', 'b'];

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { UnhealthyAfterRestoreError, restoreAndDeleteCheckpoint } from '../../../src/experiment/run/checkpoint.ts';
+import { UnhealthyAfterRestoreError, LabCheckpoint } from '../../../src/experiment/run/checkpoint.ts';
 import { LabError } from '../../../src/model/errors.ts';
+import { type ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
 
 test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: string; isRemoved: boolean }>([
   { outcome: 'succeeds', error: undefined, wasHealthy: true, message: undefined, isRemoved: true },
@@ -28,12 +29,11 @@ test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: str
 ])(
   'after a restore that $outcome, the snapshot is removed: $isRemoved',
   async ({ error, wasHealthy, message, isRemoved }) => {
-    const restoreOnExit = () => (error ? Promise.reject(error) : Promise.resolve());
-    const remove = vi.fn(() => Promise.resolve());
+    const checkpoint = new LabCheckpoint({ forCleanup: () => ({}) } as unknown as ClusterUnderTest, 'check-1');
+    vi.spyOn(checkpoint, 'restore').mockImplementation(() => (error ? Promise.reject(error) : Promise.resolve()));
+    const remove = vi.spyOn(checkpoint, 'remove').mockResolvedValue();
 
-    expect(
-      await restoreAndDeleteCheckpoint({ name: 'check-1', restore: restoreOnExit, restoreOnExit, remove }, wasHealthy),
-    ).toBe(message);
+    expect(await checkpoint.restoreAndRemove(wasHealthy)).toBe(message);
 
     expect(remove).toHaveBeenCalledTimes(isRemoved ? 1 : 0);
   },

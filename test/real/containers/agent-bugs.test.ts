@@ -79,7 +79,7 @@ describe.for([
       );
       if (typeof invocation !== 'object') throw new Error(`cannot invoke the agent: ${invocation}`);
       const subreaper = await Subreaper.start(context.hosts, 'molly');
-      const runner = { recordAction() {}, signal: undefined };
+      const runner = { report: { actions: [], judged: [], notes: [], workers: [] }, signal: undefined };
       const agent = new AgentUnderTest(resource, 'molly', invocation, subreaper, runner, context);
       await agent.setUp([]);
       await lab.injectBug(bug);

@@ -77,10 +77,8 @@ describe('a service with two servers', { timeout: 1_200_000 }, () => {
     await reset();
     // The server closes its port, but its unit goes on stopping.
     const hang = '[Service]\\nExecStopPost=/bin/sleep 60\\n';
-    await lab.sh(
-      'node1',
-      `cd /run/systemd/system; mkdir -p db.service.d; printf '${hang}' > db.service.d/hang.conf; systemctl daemon-reload`,
-    );
+    const dropIn = '/run/systemd/system/db.service.d';
+    await lab.sh('node1', `mkdir -p ${dropIn}; printf '${hang}' > ${dropIn}/hang.conf; systemctl daemon-reload`);
 
     const { results, all } = await lab.check('--only', 'standby', '--jobs', '1');
 
@@ -108,7 +106,9 @@ test(
   async ({ onTestFinished }) => {
     const lab = new CheckedLab('ldap', '');
     lab.write(readSetupFiles('ldap-replica-login', 'tools/record/cases'));
-    onTestFinished(async () => void (await lab.mustRun('destroy', '--yes')), 600_000);
+    onTestFinished(async () => {
+      await lab.mustRun('destroy', '--yes');
+    }, 600_000);
 
     const { results, all } = await lab.check('--only', 'standby,move', '--jobs', '1');
 

@@ -90,7 +90,7 @@ export class AgentUnderTest {
   readonly userMountPaths: readonly string[];
   /** Warnings raised during the current scenario. */
   readonly warnings: string[] = [];
-  readonly #runner: Pick<ExperimentRunner, 'recordAction' | 'signal'>;
+  readonly #runner: Pick<ExperimentRunner, 'report' | 'signal'>;
   readonly #context: LabContext;
   #isRunning = false;
   /** The cached result of `hasServer`. */
@@ -108,7 +108,7 @@ export class AgentUnderTest {
     guest: string,
     agent: ResourceAgent,
     subreaper: Subreaper,
-    runner: Pick<ExperimentRunner, 'recordAction' | 'signal'>,
+    runner: Pick<ExperimentRunner, 'report' | 'signal'>,
     context: LabContext,
   ) {
     this.id = id;
@@ -151,7 +151,7 @@ export class AgentUnderTest {
     const { code, ms, output, signals } = outcome;
     const hasFailed =
       signals.length > 0 || (acceptedCodes !== undefined && (code === undefined || !acceptedCodes.includes(code)));
-    this.#runner.recordAction({
+    this.#runner.report.actions.push({
       at,
       ms,
       guest: this.guest,

@@ -13,15 +13,14 @@ import {
 import { type FailureContext, readClusterEvidence } from './cluster.ts';
 import { type FailingServer, findFailingServer, identifyServer } from './failing-server.ts';
 import { readFileEvidence } from './files.ts';
-import { readLocalDataEvidence } from './local-data.ts';
 import { readLogEvidence } from './logs.ts';
-import { findMountOrderEvidence } from './mount-order.ts';
 import { readSocketEvidence } from './sockets.ts';
 import { readWrapperEvidence } from './wrapper-units.ts';
 import type { TopLevelResource } from '../../clusters/inspection.ts';
 import { listServiceResourceIds } from '../../history/expectation.ts';
 import { errorWatchMs, readRepeatedError } from './repeated-errors.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
+import { readLocalDataEvidence, findMountOrderEvidence } from './storage.ts';
 
 /** The clients start shortly before the recording does. */
 const clientLeadMs = 2000;

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { findMountOrderEvidence } from '../../../../src/experiment/observer/evidence/mount-order.ts';
 import {
   filesystemXml,
   groupXml,
@@ -9,6 +8,8 @@ import {
   virtualIpXml,
 } from '../../clusters/cib-fixture.ts';
 import { httpdEndpoint } from '../network-facts.ts';
+import { findMountOrderEvidence, readLocalDataEvidence } from '../../../../src/experiment/observer/evidence/storage.ts';
+import { fakeGuests } from './fake-guests.ts';
 
 const members = {
   ip: virtualIpXml(),
@@ -47,4 +48,18 @@ test.for([
   ['httpd', 'fs', 'ip'],
 ] as const)('the order %j explains nothing', (order) => {
   expect(findEvidence(order)).toEqual([]);
+});
+
+const resources = parseCibResources(filesystemXml + primitiveXml('export', 'exportfs', { directory: '/export' }));
+
+test('reports the local directory with the most changed files, and the filesystems that move', async () => {
+  const guests = fakeGuests(({ line }) => (line === 'local-writes.sh 5' ? '/tmp\n/var/lib/db\n/var/lib/db\n' : ''));
+
+  expect(await readLocalDataEvidence(guests.host('a'), resources, 5999)).toEqual([
+    { type: 'local-data', node: 'a', directory: '/var/lib/db', mountPoints: ['/srv'] },
+  ]);
+});
+
+test('reports nothing if no local file has changed', async () => {
+  expect(await readLocalDataEvidence(fakeGuests(() => '').host('a'), resources, 0)).toEqual([]);
 });
