@@ -65,18 +65,25 @@ test('a service fails exactly if it was down for longer than the limit', () => {
 
 test('making a request fail never improves the verdict or shortens the downtime', () => {
   const clusters = fc.constantFrom<HistoryOverrides>({}, { fences: false }, { rule: { reaction: 'may-move' } });
-  // Failures that are far enough apart to be on the edge of steadiness.
-  const failures = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 10, maxLength: 40 });
-  const property = fc.property(generateService(), clusters, failures, fc.nat(), (service, cluster, steps, index) => {
+  // Failures that are far enough apart to be on the edge of steadiness, and go on for about as long as the limit.
+  const failures = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 8, maxLength: 16 });
+  const service = fc.record<ServiceTruth>({
+    source: fc.constantFrom('probe', 'clients'),
+    streams: fc.tuple(fc.oneof(generateStream(0), generateStream())),
+  });
+  const property = fc.property(service, clusters, failures, (truth, cluster, steps) => {
     const failed = steps.map((_, n) => steps.slice(0, n + 1).reduce((sum, step) => sum + step));
-    const extra = index % Math.max(...failed);
-    const build = (indexes: readonly number[]) =>
-      buildGeneratedHistory(service, (stream, n) => stream === 0 && indexes.includes(n), cluster);
-    const [before, after] = [build(failed), build([...failed, extra])];
-    const getDowntimeMs = (history: FaultHistory) => measureScenario(toRecord(history)).downtimeMs ?? NaN;
+    const judge = (indexes: readonly number[]) => {
+      const history = buildGeneratedHistory(truth, (_, n) => indexes.includes(n), cluster);
+      return { fails: Number(failsCheck(history)), downtimeMs: measureScenario(toRecord(history)).downtimeMs ?? NaN };
+    };
 
-    expect(Number(failsCheck(after))).toBeGreaterThanOrEqual(Number(failsCheck(before)));
-    expect(getDowntimeMs(after)).toBeGreaterThanOrEqual(getDowntimeMs(before));
+    const after = judge(failed);
+
+    for (const before of failed.map((_, n) => judge(failed.toSpliced(n, 1)))) {
+      expect(after.fails).toBeGreaterThanOrEqual(before.fails);
+      expect(after.downtimeMs).toBeGreaterThanOrEqual(before.downtimeMs);
+    }
   });
   fc.assert(property, options);
 });
