@@ -27,7 +27,8 @@ my (%endpoints, %start_times);
 
 sub finish {
   my ($socket, $is_connected) = @_;
-  printf "%s %d %d %s\n", delete $endpoints{$socket}, delete $start_times{$socket}, now(), $is_connected ? "ok" : "failed";
+  my $result = $is_connected ? "ok" : "failed";
+  printf "%s %d %d %s\n", delete $endpoints{$socket}, delete $start_times{$socket}, now(), $result;
   $connecting->remove($socket);
   close $socket;
 }

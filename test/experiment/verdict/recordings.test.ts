@@ -5,6 +5,7 @@ import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
 import type { CheckRecording } from '../../../src/experiment/history/record.ts';
 import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
 import { upgradeHistory } from './records.ts';
+import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
 
 /* Replays whole runs of the default `lab check` on the labs in tools/record/cases, and of some that users reported. */
 
@@ -42,6 +43,9 @@ const expectedFailures: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'ftp-local-uploads': [
     /lost.*\ncause +node1 acknowledged 52 writes that node2 lacked\n +data was written to \/srv\/ftp.*only \/var\/ftp/,
+  ],
+  'ldap-replica-login': [
+    /\ncause +ldap2 acknowledged 2 writes that ldap1 lacked\n +ldap1 keeps logging .*sasl_bind_s failed \(49\)\ntest/,
   ],
   'mosquitto-listener': [
     /listens only on 127.0.0.1 on node3\ncontext node3 lacks \S+listener.conf, which node1 has\nrerun/,
@@ -93,6 +97,29 @@ test('a scenario reports what its clients saw', () => {
     .find(({ scenario }) => scenario === 'power');
 
   expect(power).toMatchObject({ downtimeMs: 7080, stream: 'writes', requests: 172, failedRequests: 6, lostWrites: 0 });
+});
+
+test('the slower of two probed servers gives the downtime', () => {
+  const standby = replay(readRecording('two-servers'))
+    .select('passed')
+    .find(({ scenario }) => scenario === 'standby');
+
+  expect(standby).toMatchObject({ downtimeMs: 13_750, stream: '192.168.77.100:5432', totalDowntimeMs: 13_750 });
+});
+
+test('a probed server that exceeds the limit fails, although the other one does not', () => {
+  const recording = readRecording('two-servers');
+  const withLimit = ({ probe, ...history }: FaultHistory) => ({
+    ...history,
+    probe: probe && { ...probe, maxDowntimeMs: 10_000 },
+  });
+  const records = recording.records
+    .filter(({ scenario }) => scenario === 'standby')
+    .map((record) => ({ ...record, histories: record.histories?.map(withLimit) }));
+
+  const failures = replay({ ...recording, records }).select('failed');
+
+  expect(failures).toMatchObject([{ violations: [{ type: 'downtime', stream: '192.168.77.100:5432' }] }]);
 });
 
 test('a service of three resources gets each node fault once', () => {
