@@ -32,7 +32,8 @@ export const randomFaultSubcommand = addClientOptions(
   createLabCliCommand(`
 Injects each type of fault once, in random order. The expectations are the same as for lab check:
 a resource must fail over before the fault is cleared and must never be active on two nodes, no
-resource operation may fail, and no acknowledged client write may be lost.
+resource operation may fail, no outage may exceed --max-downtime, and no acknowledged client write
+may be lost.
 
 The run stops at the first violation. In a sandbox, the faults are then reduced to a minimal failing
 sequence, which is saved as a test in test/. The report is written to

@@ -87,9 +87,9 @@ const acceptedRisksSchema = namedEntriesSchema(
 )
   .optional()
   .describe(
-    'The [violations](scenarios.md#violations) that `lab check` reports as warnings instead of failures. Each key ' +
-      'is a violation type (`lost-writes`), optionally limited to one scenario (`partition/lost-writes`), and its ' +
-      'value is your reason for accepting the risk.',
+    'The [violations](scenarios.md#violations) that `lab check`, `lab test` and random faults report as warnings ' +
+      'instead of failures. Each key is a violation type (`lost-writes`), optionally limited to one scenario ' +
+      '(`partition/lost-writes`), and its value is your reason for accepting the risk.',
   );
 
 const expectationsSchema = namedEntriesSchema(
