@@ -2,15 +2,12 @@
 # Usage: connect-nics.sh GUEST
 # Connects a container to its domain's bridges once unshare(1) has created the network namespace. systemd sets
 # MAINPID. Each container has a libvirt domain, whose QEMU runs no OS, so that it can be fenced like a VM.
+. ./nics.sh
+
 # shellcheck disable=SC3013 # dash and bash have -ef.
 while [ "/proc/$MAINPID/ns/net" -ef /proc/self/ns/net ]; do sleep 0.03; done
 n=0
-# Print the MAC address, bridge and host-side name of each NIC in the libvirt domain XML: three lines per NIC.
-sed -n "/<interface /,/<.interface>/{
-  s/.*<mac address='\(.*\)'.*/\1/p
-  s/.*<source .*bridge='\([^']*\)'.*/\1/p
-  s/.*<target dev='\(.*\)'.*/\1/p
-}" "/run/cluster-lab/$1.xml" | while read -r mac && read -r bridge && read -r nic; do
+list_nics "$1" | while read -r mac && read -r bridge && read -r nic; do
   # The container's interface must have the name that libvirt reports, such as vnet0. QEMU holds a tap device with
   # that name, so rename it to qvnet0. If the container is rebooting, this has already been done.
   if [ -e "/sys/class/net/$nic/tun_flags" ]; then

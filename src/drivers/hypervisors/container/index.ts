@@ -1,6 +1,4 @@
-import { quoteArgv } from '../../../util/quote.ts';
 import { command, file } from '../../../model/change.ts';
-import type { Argv } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import { ensurePackagesInstalled } from '../../../steps/packages.ts';
 import { getPathInImageDirectory } from '../../../config/resolve-lab.ts';
@@ -10,6 +8,8 @@ import { requireSupportedHostCpu, createKvmDriver } from '../kvm/index.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
 import { libvirtDomainOperations } from '../libvirt/driver.ts';
 import openConsole from './console.sh';
+import pauseScript from './pause.sh';
+import resumeScript from './resume.sh';
 import { createContainerDisk } from './files.ts';
 import { findUnsupportedByContainers } from './unsupported.ts';
 import { readCgroupLimitsWarning } from './limits.ts';
@@ -24,25 +24,17 @@ import {
 import { hasContainerOomKill, readContainerBootReport, isContainerFrozen } from './boot-report.ts';
 import { getContainerDirectory, getSharedRootfs } from './rootfs.ts';
 
-const chainCommands = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quoteArgv).join(' && ')];
-
 /** Shuts down the container run by unit $1. This signal makes its systemd start poweroff.target (systemd(1)). */
 const shutdownScript =
   'leader=$(pgrep -P "$(systemctl show --property MainPID --value "$1")") && kill -s RTMIN+4 "$leader"';
-
-/** Thaws unit $1 and resumes domain $2, which is not paused if a killed `lab snapshot save` froze the unit. */
-const resumeScript =
-  'systemctl thaw "$1" && ' +
-  '{ virsh -c qemu:///system domstate "$2" | grep -qx running || virsh -c qemu:///system resume "$2"; }';
 
 const baseDriver = createKvmDriver({
   ...libvirtDomainOperations,
   bootReport: readContainerBootReport,
   argv(verb, guest) {
     const unit = getContainerUnitName(guest.name);
-    if (verb === 'pause')
-      return chainCommands(libvirtClient.virshArgv('suspend', guest.name), ['systemctl', 'freeze', unit]);
-    if (verb === 'resume') return sh(resumeScript, unit, guest.name);
+    if (verb === 'pause') return sh(pauseScript, guest.name, unit);
+    if (verb === 'resume') return sh(resumeScript, guest.name, unit);
     if (verb === 'shutdown') return sh(shutdownScript, unit);
     if (verb === 'console') return sh(openConsole, unit, ...containerNamespaceFlags);
     return libvirtDomainOperations.argv(verb, guest);
