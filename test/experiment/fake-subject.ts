@@ -18,6 +18,7 @@ export function createFakeSubject(
   const events: TimedClusterEvent[] = [];
   const subject: Testbed = {
     environment: () => Promise.resolve({ env: { ...process.env, ...env }, wrap: (argv) => argv, calls: '' }),
+    startCpuPressureMeter: () => Promise.resolve(() => Promise.resolve(undefined)),
     record(name) {
       const directory = join(reports, name);
       mkdirSync(directory, { recursive: true });

@@ -7,7 +7,7 @@ import { allowedScripts } from '../../src/simulator/red-hat/allow-list.ts';
 const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'runs on the machine that runs lab': [
     'cli/',
-    'experiment/programs/log-call.sh',
+    'experiment/programs/',
     'experiment/run/hold-test-lock.sh',
     'experiment/run/kill-marked-processes.sh',
     'hosts/filter-login-output.sh',

@@ -53,7 +53,7 @@ export function formatLongestOutage(results: readonly ScenarioResult[]): readonl
 
 /** Returns a line that adds up the clients' requests. Empty if there were none. */
 export function formatClientTotals(results: readonly ScenarioResult[]): readonly string[] {
-  const sum = (key: keyof Omit<ScenarioFigures, 'phases' | 'stream'>) =>
+  const sum = (key: 'requests' | 'failedRequests' | 'acknowledgedWrites' | 'lostWrites') =>
     results.reduce((total, item) => total + (item[key] ?? 0), 0);
   if (sum('requests') === 0) return [];
   const writes = results.filter(({ acknowledgedWrites }) => acknowledgedWrites !== undefined);

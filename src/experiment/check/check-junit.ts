@@ -3,21 +3,23 @@ import type { ScenarioFigures } from '../verdict/measure.ts';
 import { formatScenarioResult, type ScenarioResult } from '../report/wording/results.ts';
 import type { CoverageGap } from './check-run.ts';
 import { getStableScenarioName } from '../history/scenario-names.ts';
+import { describeStarvation } from '../report/wording/figures.ts';
 
 const suite = 'lab check';
 
 /** Returns a scenario's figures under the names that `--json` gives them. */
 function listFigures(result: ScenarioFigures): JunitProperties {
-  const { downtimeMs, stream, totalDowntimeMs, phases, requests, failedRequests, acknowledgedWrites, lostWrites } =
-    result;
-  return { downtimeMs, stream, totalDowntimeMs, ...phases, requests, failedRequests, acknowledgedWrites, lostWrites };
+  const { downtimeMs, stream, totalDowntimeMs, phases, cpuPressure } = result;
+  const { requests, failedRequests, acknowledgedWrites, lostWrites } = result;
+  const counts = { requests, failedRequests, acknowledgedWrites, lostWrites };
+  return { downtimeMs, stream, totalDowntimeMs, ...phases, cpuPressure, ...counts };
 }
 
 function toTestCase(result: ScenarioResult): JunitTestCase {
   const { resource, scenario, verdict, message, ms } = result;
   const text = formatScenarioResult(result);
   const outcomes = {
-    passed: { ms },
+    passed: { ms, output: describeStarvation(result) },
     warning: { ms, output: `warning: ${text}` },
     failed: { ms, failure: message, failureDetails: text },
     unknown: { error: text },

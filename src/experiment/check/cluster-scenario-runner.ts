@@ -86,7 +86,7 @@ export class ClusterScenarioRunner {
 
     const fix = await findFixForFailure(run, record, (copy) => new ScenarioExecutor(copy, scenarioCase).record(victim));
     const isTargeted = service.anchor.isSingle && !scenario.victims && run.tested.nodes.includes(victim);
-    run.addRecord({ ...record, fix }, isTargeted ? victim : undefined);
+    run.addRecord({ ...record, fix }, isTargeted ? victim : run.options.on);
     return !violations.some(({ phase }) => phase === 'setup');
   }
 

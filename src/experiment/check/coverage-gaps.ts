@@ -1,5 +1,10 @@
 import { listProbedEndpoints, listSelectedServices, listSelectedFaultScenarios } from './batch-queue.ts';
 import type { CheckRun, SelectedResource } from './check-run.ts';
+import { listScenarioNames, agentScenarios } from './scenarios/all.ts';
+import { agentScenarioGroupName } from '../history/scenario-names.ts';
+import { hasContainerGuests } from '../../config/lab.ts';
+import type { TimedRequest } from '../history/requests.ts';
+import { getDurationMs } from '../../util/time-span.ts';
 
 /** Reports a gap for each promotable resource whose replication lab cannot observe, unless cluster.health is set. */
 export function reportReplicationGaps(run: CheckRun, selection: readonly SelectedResource[]): void {
@@ -35,11 +40,39 @@ export function reportClientGaps(run: CheckRun, selection: readonly SelectedReso
   }
 }
 
-/** Reports what the fault scenarios, if any were selected, could not show. */
+/** Reports the scenarios that `--only` left out. */
+function reportUnselectedScenarios(run: CheckRun): void {
+  const all = listScenarioNames(run.tested.context.lab).filter((name) => name !== agentScenarioGroupName);
+  const unselected = all.filter((name) => !run.isSelected(name));
+  const hasNoAgents = Object.keys(agentScenarios).every((name) => unselected.includes(name));
+  const names = new Set(
+    unselected.map((name) => (hasNoAgents && name in agentScenarios ? agentScenarioGroupName : name)),
+  );
+  if (names.size > 0) run.addGap([...names].join(', '), 'left out by --only');
+}
+
+/** Reports the limits of the measurement that the scenarios have shown. */
+function reportMeasurementGaps(run: CheckRun): void {
+  const histories = run.shared.finished.flatMap(({ record }) => record.histories ?? []);
+  if (hasContainerGuests(run.tested.context.lab) && run.isSelected('power'))
+    run.addGap(
+      'loss of unsynced data',
+      'a container keeps its page cache when it loses power; to test this, use VMs (hypervisor: kvm in lab.yaml)',
+    );
+  // A client that retries may never fail, but then it has to wait.
+  const showsOutage = (request: TimedRequest) => !request.answered || getDurationMs(request) > 1000;
+  const hasSeenOutage = histories.some(({ clients }) => clients?.operations.some(showsOutage));
+  if (run.options.clients && histories.some(({ rule }) => rule?.halts) && !hasSeenOutage)
+    run.addGap('whether the clients notice an outage', 'none of their requests failed, even when a node was down');
+}
+
+/** Reports what this selection, these guests and these clients could not show. */
 export function reportCoverageGaps(run: CheckRun, selection: readonly SelectedResource[], isHealthy: boolean): void {
-  if (listSelectedFaultScenarios(run).length === 0) return;
-  if (isHealthy) {
+  const hasFaults = listSelectedFaultScenarios(run).length > 0;
+  if (hasFaults && isHealthy) {
     reportReplicationGaps(run, selection);
     reportClientGaps(run, selection);
-  } else run.addGap('failover scenarios', 'the cluster is unhealthy');
+    reportMeasurementGaps(run);
+  } else if (hasFaults) run.addGap('failover scenarios', 'the cluster is unhealthy');
+  reportUnselectedScenarios(run);
 }

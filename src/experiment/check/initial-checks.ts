@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { filterLabToNodes } from '../../config/nodes.ts';
 import { listServiceResourceIds } from '../history/expectation.ts';
 import { missingColocationCause } from '../observer/evidence/cluster.ts';
@@ -15,13 +16,14 @@ import { getDrivers } from '../../drivers/index.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { establishBaseline } from '../run/baseline.ts';
-import { canJoinLabNetwork } from '../programs/test-environment.ts';
+import { canJoinLabNetwork, writeClientLauncher } from '../programs/test-environment.ts';
 import type { CheckRun, SelectedResource } from './check-run.ts';
 import { initialHealthScenarioName, risksScenarioName } from './scenarios/all.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import { describeViolation } from '../report/wording/violations.ts';
 import { startMeasurement } from '../run/measurement.ts';
+import { quoteArgv } from '../../util/quote.ts';
 
 /* The checks that `lab check` runs before injecting any fault. */
 
@@ -207,12 +209,19 @@ export async function assertClientsWork(run: CheckRun): Promise<void> {
     await (await startMeasurement(run.tested, run.runner, run.options, []))?.stop();
   } catch (error) {
     if (!(error instanceof FirstRequestFailedError)) throw error;
-    const hints = ['the cluster is healthy, so check the client program and the server it connects to'];
+    const { read = '', write } = run.options.clients ?? {};
+    const launcher = await writeClientLauncher(run.tested.context);
+    const toCommand = (program: string, ...args: readonly string[]) => quoteArgv([launcher, resolve(program), ...args]);
+    const hints = [
+      'the cluster is healthy, so check the client program and the server it connects to',
+      `to read by hand, run: ${toCommand(read)}`,
+      ...(write === undefined ? [] : [`to write by hand, run: ${toCommand(write, '1')}`]),
+    ];
     if (!canJoinLabNetwork(run.tested.context))
       hints.push(
         "clients run on this machine, which may have no route to the lab's network; " +
           'if so, send each request from a guest, with ssh GUEST COMMAND',
       );
-    throw invalidInput('clients', error.message, hints.join('\n'));
+    throw invalidInput('clients', error.message, hints.join('\n  '));
   }
 }

@@ -48,11 +48,11 @@ export async function runLabCheck(session: Session, given: LabCheckOptions): Pro
         await reportConfigDifferences(run);
         const health = upError ? await diagnoseFailedUp(run, upError) : await checkInitialHealth(run, selection);
         const isHealthy = judgeScenario(health, shared.policy).verdict === 'passed';
+        const faults = isHealthy ? listSelectedFaultScenarios(run) : [];
+        if (faults.length > 0) await assertClientsWork(run);
         await reportRisks(run, selection, health);
         if (!isHealthy) await reportUnhealthyCluster(run, selection, health);
 
-        const faults = isHealthy ? listSelectedFaultScenarios(run) : [];
-        if (faults.length > 0) await assertClientsWork(run);
         if (faults.length > 0) await loadFailoverSettings(run);
         // If `lab up` failed, the agent scenarios may reveal why.
         if (faults.length > 0 || ((isHealthy || upError) && isAgentTestingSelected(run))) {

@@ -18,6 +18,9 @@ import { startMeasurement } from '../run/measurement.ts';
 import type { ScenarioRecord } from '../history/record.ts';
 import { findSlowActions } from './slow-actions.ts';
 import { findUnreadableFiles } from './unreadable-files.ts';
+import { assertDefined } from '../../util/assert-defined.ts';
+import { hasSurvivedFenceRace } from '../history/samples.ts';
+import { getDrivers } from '../../drivers/index.ts';
 
 /** A scenario applied to one service and one of the scenario's `targets`. */
 export interface ScenarioCase {
@@ -105,18 +108,48 @@ export class ScenarioExecutor {
   async #injectAll(on: string | undefined, previousVictim: string | undefined): Promise<boolean> {
     const { scenario, service, target } = this.#case;
     const { nodes } = this.#run.tested;
-    if (on !== undefined && previousVictim === undefined && !(await this.#moveTo(on))) return false;
-    this.victim = previousVictim ?? (await this.#listActiveGuests())[0] ?? this.victim;
+    if (on !== undefined && previousVictim === undefined && !(await this.#moveTo(on))) {
+      this.victim = on;
+      this.#run.addGap(scenario.title, `lab could not move ${service.id} to ${on}`);
+      return false;
+    }
+    const active = await this.#listActiveGuests();
+    this.victim = previousVictim ?? active.find((guest) => guest === on) ?? active[0] ?? this.victim;
+    if (on !== undefined && this.victim !== on) this.#run.addGap(`faults on ${on}`, `${service.id} did not stay there`);
     this.#run.listener.onProgress(`${service.id}: ${describeScenarioCase(this.#case, this.victim)}`);
 
     const victims = scenario.victims?.(target, nodes) ?? [this.victim];
     const faults = victims.map((guest) => scenario.fault(guest, service, target));
     if (scenario.repetitions) return this.#injectRepeatedly(faults, scenario.repetitions(service, target));
-    const hasRecovered = previousVictim !== undefined || (await this.#inject({ faults }));
+    const hasRecovered = previousVictim !== undefined || (await this.#injectAtService(faults));
     if (!scenario.followUpFaults) return true;
     if (hasRecovered)
       await this.#inject({ faults: scenario.followUpFaults(this.victim, nodes, await this.#listActiveGuests()) });
     return hasRecovered;
+  }
+
+  /** Like `#inject`, but also checks in the history that the fault hit the service. */
+  async #injectAtService(faults: readonly FaultCommandArgs[]): Promise<boolean> {
+    const { scenario, service } = this.#case;
+    const { victim } = this;
+    const supportingFaults = scenario.startsFenceRace && this.#overcomeFenceDelay();
+    const hasRecovered = await this.#inject({ faults, supportingFaults });
+    const history = assertDefined(this.#histories.at(-1), 'a history');
+    if (history.rule?.affectedResources.length === 0)
+      this.#violations.push({ type: 'inconclusive', detail: `${service.id} had left ${victim} before the fault` });
+    if (scenario.startsFenceRace && hasSurvivedFenceRace(history, victim))
+      this.#run.addGap(
+        `failover of ${service.id} in a network partition`,
+        `${victim} fenced its peer and kept running`,
+      );
+    return hasRecovered;
+  }
+
+  /** lab's own fencing delay would let the victim win, unless its requests do not reach the fence daemon. */
+  #overcomeFenceDelay(): readonly FaultCommandArgs[] {
+    const { lab } = this.#run.tested.context;
+    const isFavoured = Boolean(this.#run.shared.failoverSettings?.labFenceDelayMs?.[this.victim]);
+    return isFavoured && getDrivers(lab).fencing.daemonPid ? [['silent-fencing', this.victim]] : [];
   }
 
   async #listActiveGuests(resource = this.#case.service.anchor): Promise<readonly string[]> {

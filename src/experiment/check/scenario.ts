@@ -26,6 +26,8 @@ export interface ClusterScenario extends ScenarioInfo {
   readonly targets?: (service: ClusterService, tested: ClusterUnderTest) => readonly string[] | string;
   /** Returns the guests to fault simultaneously, instead of the one where the service is active. */
   readonly victims?: (target: string, nodes: readonly string[]) => readonly string[];
+  /** Set if the fault makes the nodes fence each other. The service's node should then be the one that loses. */
+  readonly startsFenceRace?: true;
   /** Returns how many injections it takes before the resource must move. */
   readonly repetitions?: (service: ClusterService, target: string) => number;
   /** The simpler scenarios whose steps this one includes. It is skipped if one of them has failed. */

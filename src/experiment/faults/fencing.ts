@@ -1,7 +1,7 @@
 import { type Fault, getTargetGuest } from './fault.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { buildPacketDropCommands } from './network.ts';
+import { buildPacketDropCommands, renderNftMacSet } from './network.ts';
 import { buildProcessThrottleCommands } from './process.ts';
 import type { Lab } from '../../config/lab.ts';
 
@@ -23,16 +23,18 @@ function fenceDaemonPidScript(lab: Lab): string {
 /** The faults that affect the fence daemon or a fence device. */
 export const fencingFaults = {
   'silent-fencing': {
-    usage: '',
-    description: 'drop all requests from guests to the fence daemon',
+    usage: '[guest]',
+    description: 'drop the requests to the fence daemon from one guest (by default, from all guests)',
     expectedEffect:
       '`lab fence-test` fails; the cluster keeps retrying any fencing operation, ' +
       'and I/O on shared storage blocks until fencing succeeds',
     requires: 'the xvm fence device, and nftables on the host',
     buildCommands(request) {
+      const { lab, args } = request;
       // Throws unless the lab uses the xvm fence device.
-      fenceDaemonPidScript(request.lab);
-      return buildPacketDropCommands(request, 'inet input', [`udp dport ${request.lab.fencing.port}`]);
+      fenceDaemonPidScript(lab);
+      const sender = args.length > 0 ? `ether saddr ${renderNftMacSet(lab, [getTargetGuest(request)])} ` : '';
+      return buildPacketDropCommands(request, 'inet input', [`${sender}udp dport ${lab.fencing.port}`]);
     },
   },
   'slow-fencing': {

@@ -18,7 +18,7 @@ import { sh } from '../../model/sh.ts';
  * @param network - restricts the set to NICs on this network
  * @throws InvalidInputError
  */
-function renderNftMacSet(lab: Lab, guests: readonly Guest[], network?: string | true): string {
+export function renderNftMacSet(lab: Lab, guests: readonly Guest[], network?: string | true): string {
   const names = lab.networks.map(({ name }) => name);
   if (network !== undefined && !names.includes(String(network)))
     throw invalidInput('lab fault', `unknown network "${String(network)}"; available networks: ${names.join(', ')}`);

@@ -161,6 +161,8 @@ export interface FaultHistory extends RecordedRequests {
   readonly fences: boolean;
   /** Set if the service has a virtual IP. Missing from the recordings of version 2.0. */
   readonly hasVirtualIp?: true;
+  /** The IDs of the resources that accept connections. Missing from the recordings of version 2.1. */
+  readonly serverIds?: readonly string[];
   /** Set if lab.yaml defines `cluster.rejoin`. */
   readonly canRejoin?: boolean;
   /** The expectation for each resource that must be active in a healthy cluster. */

@@ -50,6 +50,8 @@ export interface ProbeHistory {
 export interface RecordedRequests {
   readonly clients?: ClientHistory;
   readonly probe?: ProbeHistory;
+  /** The share of that time in which tasks waited for a CPU on the guests' machine, from 0 to 1, if it is known. */
+  readonly cpuPressure?: number;
 }
 
 /** Requests of one kind. Streams are never merged, because the successes in one would hide the failures in another. */

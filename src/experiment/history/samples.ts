@@ -64,3 +64,10 @@ export const takeTrailingSamples = (
   samples: readonly ClusterSample[],
   matches: (sample: ClusterSample) => boolean,
 ): readonly ClusterSample[] => samples.slice(samples.findLastIndex((sample) => !matches(sample)) + 1);
+
+/** Checks whether another guest lost power during the fault, and this one did not. */
+export function hasSurvivedFenceRace(history: FaultHistory, guest: string): boolean {
+  const last = getFaultPeriod(history)?.samples.at(-1);
+  const fenced = last ? listGuestsThatLostPower(history, last) : [];
+  return fenced.length > 0 && !fenced.includes(guest);
+}

@@ -15,6 +15,7 @@ import { getUsername } from '../../labs/creator-file.ts';
 import type { Argv } from '../../model/host.ts';
 import { getSandboxNsenterArgs, readSandboxInitPid } from '../../sandbox/host/start.ts';
 import logCallScript from './log-call.sh';
+import runClientScript from './run-client.sh';
 
 export interface TestEnvironment {
   /** The test's environment variables. */
@@ -124,4 +125,20 @@ function getLabVariables(session: ResolvedSession) {
   const lab = isCopy ? { LAB_NAME: session.name } : { LAB_FILE: file && resolve(file), LAB_NAME: name };
   const variables = { ...lab, LAB_HOST: host, LAB_HYPERVISOR: session.hypervisor };
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));
+}
+
+/**
+ * Writes a script that runs its arguments in the environment of a client, for as long as the lab stays up.
+ * @returns the script's path
+ */
+export async function writeClientLauncher(context: LabContext): Promise<string> {
+  const { env, wrap, calls } = await prepareTestEnvironment(context);
+  // The user's own variables may hold secrets, so the script inherits them instead.
+  const variables = Object.entries(env).filter(([name, value]) => value !== process.env[name]);
+  const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
+  const argv = wrap(['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)]);
+  const path = resolve(calls, '../../run-client');
+  await writeFile(`${path}.values`, renderShellVariables({ wrapper: quoteArgv(argv) }));
+  await writeFile(path, runClientScript, { mode: 0o755 });
+  return path;
 }

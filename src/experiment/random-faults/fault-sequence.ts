@@ -1,5 +1,5 @@
-import { type ClusterUnderTest } from '../observer/cluster-under-test.ts';
-import { type MeasurementOptions, startMeasurement } from '../run/measurement.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import { type MeasurementOptions, startMeasurement, withCpuPressure } from '../run/measurement.ts';
 import type { PolicySettings } from '../history/record.ts';
 import type { Experiment, ExperimentResult, ExperimentRunner } from '../run/experiment.ts';
 import {
@@ -84,7 +84,9 @@ export async function runFaultSequence(
       const previous = histories.at(-1);
       if (previous && !hasConverged(previous)) throw new LabError(manualRecoveryMessage);
       const fault = await resolveTarget(tested, args);
-      const source = clients?.fromNow() ?? (await startMeasurement(tested, runner, measurement, tested.running));
+      const source = await (clients
+        ? withCpuPressure(runner, clients.fromNow())
+        : startMeasurement(tested, runner, measurement, tested.running));
       try {
         const { history, hasPassed } = await testFault(target, runner, fault, source);
         injected.push(args);

@@ -48,6 +48,8 @@ export interface ExperimentRunner extends Pick<Recording, 'began' | 'directory' 
   readonly addFailure: (message: string) => void;
   /** Reports a finding that does not fail the experiment. */
   readonly addWarning: (message: string) => void;
+  /** See `startCpuPressureMeter` in observer/cpu-pressure.ts. */
+  readonly startCpuPressureMeter: () => Promise<() => Promise<number | undefined>>;
   /**
    * Starts clients, whose requests appear in the report. They run until they are stopped or the scenario ends.
    * @throws LabError if their first request fails

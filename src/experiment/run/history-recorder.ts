@@ -73,7 +73,9 @@ export class HistoryRecorder {
     const expectations = resources.map((resource) => tested.getExpectation(resource));
     const canRejoin = tested.context.lab.cluster.rejoin?.length ? true : undefined;
     const hasVirtualIp = tested.observer.addresses.length > 0 || undefined;
-    this.#history = { fences: tested.inspection.fences, hasVirtualIp, canRejoin, expectations, periods: [] };
+    const serverIds = tested.observer.endpoints.map((endpoint) => endpoint.resources[0]);
+    const { fences } = tested.inspection;
+    this.#history = { fences, hasVirtualIp, serverIds, canRejoin, expectations, periods: [] };
     this.#tested = tested;
     this.#resources = resources;
     this.#runner = runner;

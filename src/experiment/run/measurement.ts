@@ -4,7 +4,7 @@ import {
   getDefaultMaxDowntimeMs,
   resolveClientConfig,
 } from '../clients/client-options.ts';
-import { type ClusterUnderTest } from '../observer/cluster-under-test.ts';
+import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import { getSlowestMonitorMs } from './rule.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
 import type { ServiceEndpoint } from '../observer/endpoints.ts';
@@ -72,10 +72,20 @@ export async function startMeasurement(
   if (clients) {
     // A server that has just started may not be ready.
     const start = () => runner.startClients(clients);
-    return (await pollIgnoringFailures(start, 15_000, runner.signal)) ?? start();
+    return withCpuPressure(runner, (await pollIgnoringFailures(start, 15_000, runner.signal)) ?? (await start()));
   }
   const targets = listProbeTargets(tested, resources);
-  return targets.length > 0 ? startTcpProbe(tested.context, targets, maxProbeDowntimeMs) : undefined;
+  if (targets.length === 0) return undefined;
+  return withCpuPressure(runner, await startTcpProbe(tested.context, targets, maxProbeDowntimeMs));
+}
+
+/** Adds the CPU pressure from now on to everything that a source measures. */
+export async function withCpuPressure(runner: ExperimentRunner, source: RequestSource): Promise<RequestSource> {
+  const readCpuPressure = await runner.startCpuPressureMeter();
+  return {
+    measure: async (...args) => ({ ...(await source.measure(...args)), cpuPressure: await readCpuPressure() }),
+    stop: source.stop,
+  };
 }
 
 /**

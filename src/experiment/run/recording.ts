@@ -30,6 +30,7 @@ import { buildJournalArgv } from '../observer/logs/journal-command.ts';
 import versionsScript from './versions.sh';
 import { savedCibArgv, collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { registerCibSecrets } from '../../formats/xml.ts';
+import { hasContainerGuests } from '../../config/lab.ts';
 
 /** An active recording, which follows a lab's logs and writes them to a report. */
 export interface Recording {
@@ -160,14 +161,15 @@ async function registerClusterSecrets(context: LabContext): Promise<void> {
   registerCibSecrets(result?.stdout ?? '');
 }
 
-/** Reads the versions of lab and the guest software, one per line. */
+/** Returns lab's version, the kind of guests, and the versions of their software. */
 async function readVersions(context: LabContext): Promise<readonly string[]> {
-  const { hosts, isSimulated } = context;
+  const { lab, hosts, isSimulated } = context;
   const query = async (node: HostName) =>
     (await hosts.host(node).run(sh(versionsScript), { timeoutMs })).stdout || undefined;
   const text = isSimulated ? undefined : (versionsCache.get(hosts) ?? (await queryAnyNode(context, query)));
   versionsCache.set(hosts, text);
-  return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
+  const guests = hasContainerGuests(lab) ? 'container guests' : `${lab.hypervisor} VMs`;
+  return [`lab ${version}`, guests, ...(text?.trim().split('\n') ?? [])];
 }
 
 function writeReportPage(directory: string, data: ReportData): void {

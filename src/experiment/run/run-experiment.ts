@@ -13,7 +13,7 @@ import { describeClusterEvent } from '../history/events.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
 
 /** The cluster on which an experiment runs. */
-export interface Testbed {
+export interface Testbed extends Pick<ExperimentRunner, 'startCpuPressureMeter'> {
   /** Starts recording the cluster for the named report. */
   readonly record: (name: string) => Promise<Recording>;
   /** Returns the environment that the user's programs need to reach the guests. */
@@ -47,6 +47,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const runner: ExperimentRunner = {
     ...recording,
     signal: testbed.signal,
+    startCpuPressureMeter: testbed.startCpuPressureMeter,
     report: contents,
     log: (text, at = Date.now()) => addLine({ at, text }),
     logRepair: (text) => addLine({ at: Date.now(), text, isRepair: true }),

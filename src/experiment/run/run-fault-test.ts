@@ -24,6 +24,8 @@ export class IneffectiveFaultError extends LabError {}
 /** Describes faults of one kind that are injected together. */
 export interface FaultTestOptions {
   readonly faults: readonly FaultCommandArgs[];
+  /** Injected first, to steer the cluster's reaction. They must cause no reaction of their own. */
+  readonly supportingFaults?: readonly FaultCommandArgs[];
   /** Overrides the fault's expected reaction. */
   readonly reaction?: ExpectedReaction;
   /** The only resources that must react. Defaults to every affected resource. */
@@ -136,9 +138,9 @@ interface InjectionFailure {
 async function injectAll(
   tested: ClusterUnderTest,
   runner: ExperimentRunner,
-  { faults, isRepeat }: FaultTestOptions,
+  { faults, supportingFaults = [], isRepeat }: FaultTestOptions,
 ): Promise<InjectionFailure | undefined> {
-  for (const fault of faults) {
+  for (const fault of [...supportingFaults, ...faults]) {
     const [name, ...args] = fault;
     runner.log(formatFaultCommand(fault));
     // For example, kill-resource finds no process for a virtual IP, or the kernel module for delay is missing.

@@ -6,11 +6,13 @@ import { canRunInContainers } from '../../drivers/parse-lab.ts';
 import { startRecording } from './recording.ts';
 import type { Testbed } from './run-experiment.ts';
 import { prepareTestEnvironment } from '../programs/test-environment.ts';
+import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 
 /** Creates a testbed from a lab in its current state. The context must stay open until the experiment ends. */
 export const createTestbed = (context: LabContext): Testbed => ({
   record: (name) => startRecording(context, name),
   environment: () => prepareTestEnvironment(context),
+  startCpuPressureMeter: () => startCpuPressureMeter(context),
   signal: context.session.signal,
 });
 

@@ -36,6 +36,7 @@ import type { StepEvent } from '../../model/event.ts';
 import { startRecording } from '../run/recording.ts';
 import type { Testbed } from '../run/run-experiment.ts';
 import { buildSshMultiplexingArgs, prepareTestEnvironment } from '../programs/test-environment.ts';
+import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 
 /**
  * Returns the name of the clean cluster's snapshot, derived from lab.yaml and every file and image it references.
@@ -165,6 +166,7 @@ export function createResettableCluster(session: Session, options: ClusterOption
     return {
       record: (name) => startRecording(opened, name, calls),
       environment: () => Promise.resolve({ env: { ...env, LAB_CALLS: calls }, wrap, calls }),
+      startCpuPressureMeter: () => startCpuPressureMeter(opened),
       signal: session.signal,
     };
   }

@@ -14,7 +14,7 @@ import { getDrivers } from '../../drivers/index.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
 import { readVirtualIps } from '../observer/virtual-ips.ts';
 import { parseAcceptedRisks } from '../run/policy-settings.ts';
-import { collectRequests } from '../run/measurement.ts';
+import { collectRequests, withCpuPressure } from '../run/measurement.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
 
 /** The clients that run during each test, and what is needed to judge their requests. */
@@ -62,8 +62,9 @@ export const createUserTestExperiment = (
   name: logs,
   command,
   seed,
-  async scenario({ signal, log, events, startClients, addFailure, addWarning }) {
-    const source = clients && (await startClients(clients.config));
+  async scenario(runner) {
+    const { signal, log, events, addFailure, addWarning } = runner;
+    const source = clients && (await withCpuPressure(runner, await runner.startClients(clients.config)));
     const { failure } = await runWithProcessCleanup((markerEnv) =>
       runUserProgram(wrap([resolve(path)]), { ...env, ...markerEnv, LAB_SEED: String(seed) }, within, signal, log),
     );

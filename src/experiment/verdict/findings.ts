@@ -5,6 +5,7 @@ import type { FailureEvidence } from '../history/evidence.ts';
 import { findFailedFormerPrimaries } from './former-primary.ts';
 import type { Exemption, PolicySettings, ScenarioRecord } from '../history/record.ts';
 import { type Violation, type ViolationCategory, violationCategories, sortViolations } from '../history/violation.ts';
+import { isStarved, isSlowRecovery } from './starvation.ts';
 
 /** One problem in one scenario, with everything that is known about its cause. */
 export interface ScenarioFinding {
@@ -17,6 +18,8 @@ export interface ScenarioFinding {
   readonly evidence: readonly FailureEvidence[];
   /** The reason why the violation is only a warning. */
   readonly exemption?: string;
+  /** Set if the violation occurred while the service was being moved into place for the scenario. */
+  readonly isPreparation?: boolean;
 }
 
 /** The parts of a record that its findings depend on. */
@@ -82,6 +85,27 @@ function findFirstSplitBrain(
   return [...violations.filter((violation) => categoryOf(violation) === 'exclusivity'), ...splitBrains].slice(0, 1);
 }
 
+/** A history with its violations. */
+interface CheckedHistory {
+  readonly history: FaultHistory;
+  readonly violations: readonly Violation[];
+}
+
+/** Turns a failure into `unknown` if it only kept the scenario from running, or may be due to a starved machine. */
+function qualifyFailure(failure: ScenarioFinding, checked: readonly CheckedHistory[]): ScenarioFinding {
+  const findHistory = (violation: Violation) =>
+    checked.find(({ violations }) => violations.includes(violation))?.history;
+  const { violation, related } = failure;
+  const wasNeverInjected = checked.every(({ history }) => history.isPreparation);
+  const isPreparation = findHistory(violation)?.isPreparation;
+  // Lost data and split-brain are failures whatever caused them.
+  const isUnprepared = isPreparation === true && wasNeverInjected && categoryOf(violation) === 'availability';
+  const isOnlySlow = [violation, ...related].every(
+    (item) => isSlowRecovery(item) && isStarved(findHistory(item)?.cpuPressure),
+  );
+  return { ...failure, isPreparation, severity: isUnprepared || isOnlySlow ? 'unknown' : failure.severity };
+}
+
 /** Runs the checkers on one scenario, applies the exemptions, and groups the violations by cause. */
 export function findScenarioFindings(record: JudgedRecord, settings: PolicySettings): readonly ScenarioFinding[] {
   const { scenario, histories = [], violations: recorded = [], evidence = [] } = record;
@@ -95,7 +119,7 @@ export function findScenarioFindings(record: JudgedRecord, settings: PolicySetti
     (violation) => !getExemption(violation) && !formerPrimaries.some(({ symptoms }) => symptoms.includes(violation)),
   );
   const failures = groupIntoFailures(nonExempt, histories).map((failure) => ({
-    ...failure,
+    ...qualifyFailure(failure, checked),
     related:
       categoryOf(failure.violation) === 'data'
         ? [...findFirstSplitBrain(all, histories), ...failure.related]

@@ -7,6 +7,7 @@ import { countLostWrites } from './checkers/lost-writes.ts';
 import { hasFinalRead } from './checkers/client-reads.ts';
 import { getFaultPeriod } from '../history/samples.ts';
 import { getExcusedUntil } from './checkers/availability.ts';
+import { isStarved } from './starvation.ts';
 
 /** What a scenario cost the service's users. A figure is undefined if nothing measured it. */
 export interface ScenarioFigures {
@@ -18,6 +19,10 @@ export interface ScenarioFigures {
   readonly totalDowntimeMs?: number;
   /** The parts of the longest outage. Pacemaker only. */
   readonly phases?: OutagePhases;
+  /** The highest `RecordedRequests.cpuPressure` of the scenario's faults. */
+  readonly cpuPressure?: number;
+  /** Set if that was high enough to inflate the durations. */
+  readonly isStarved?: true;
   /** The clients' reads and writes. The probe sends none. */
   readonly requests?: number;
   readonly failedRequests?: number;
@@ -73,11 +78,16 @@ export function measureScenario(record: MeasuredRecord): ScenarioFigures {
   const [longest] = outages;
   // Writes can also be lost while the service is being moved into place.
   const runs = record.histories?.flatMap(({ clients }) => clients ?? []) ?? [];
+  const [cpuPressure] = listMeasuredHistories(record)
+    .flatMap((history) => history.cpuPressure ?? [])
+    .sort((a, b) => b - a);
   return {
     downtimeMs: longest ? Math.round(getDurationMs(longest)) : 0,
     stream: longest && listRequestStreams(longest.history).length > 1 ? longest.stream.name : undefined,
     totalDowntimeMs: Math.round(getCoveredMs(outages)),
     phases: longest && explainOutage(longest)?.phases,
+    cpuPressure,
+    isStarved: isStarved(cpuPressure) || undefined,
     ...(runs.length > 0 && countRequests(runs)),
   };
 }

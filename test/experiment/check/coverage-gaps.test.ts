@@ -1,8 +1,23 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
-import { reportClientGaps, reportReplicationGaps } from '../../../src/experiment/check/coverage-gaps.ts';
+import {
+  CheckRun,
+  type CoverageGap,
+  SharedCheckState,
+  type CheckRunOptions,
+  type CheckRunEvent,
+} from '../../../src/experiment/check/check-run.ts';
+import {
+  reportClientGaps,
+  reportReplicationGaps,
+  reportCoverageGaps,
+} from '../../../src/experiment/check/coverage-gaps.ts';
 import { parseCibResources, promotableXml, unitXml } from '../clusters/cib-fixture.ts';
+import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
+import { type ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
+import { judgeRecords, buildRecord } from '../verdict/records.ts';
+import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
+import { buildPowerLoss, buildClientRun, buildWrites, faultAt } from '../verdict/measured-record.ts';
 
 const primitive = unitXml('db', 'db');
 const promotable = promotableXml('db-clone', primitive);
@@ -70,5 +85,50 @@ describe('the gaps of a service', () => {
     ['both clients', { endpoints: tcp, clients: { read: 'read', write: 'write' } }, []],
   ])('with %s', (_, setup, expected) => {
     expect(listGaps(reportClientGaps, setup)).toEqual(expected);
+  });
+});
+
+describe('the gaps of a run', () => {
+  function listRunGaps(hypervisor: string, only?: readonly string[], histories: readonly FaultHistory[] = []) {
+    const gaps: CoverageGap[] = [];
+    const tested = {
+      context: { lab: parseLab(`guests: [a, b]\nhypervisor: ${hypervisor}`, 'lab.yaml') },
+      inspection: { fences: true },
+      resources: [],
+      observer: { expectations: [], endpoints: [] },
+    } as unknown as ClusterUnderTest;
+    const shared = new SharedCheckState();
+    shared.finished.push(...judgeRecords([buildRecord('power', [], { histories })]).outcomes);
+    const options = { only, clients: { read: 'read' } } as CheckRunOptions;
+    const onEvent = (event: CheckRunEvent) => {
+      if (event.event === 'gap') gaps.push(event.gap);
+    };
+    reportCoverageGaps(
+      new CheckRun(tested, {} as ExperimentRunner, options, { onEvent, onProgress() {} }, shared),
+      [],
+      true,
+    );
+    return gaps.map(({ what }) => what);
+  }
+
+  test('include unsynced data on containers, but not on VMs', () => {
+    expect(listRunGaps('container')).toEqual(['loss of unsynced data']);
+    expect(listRunGaps('kvm')).toEqual([]);
+  });
+
+  test('include the scenarios that --only left out', () => {
+    expect(listRunGaps('kvm', ['power', 'risks'])).toEqual([
+      expect.stringMatching(/^agents, standby, move, .*unplug, failback, .*disk-errors$/),
+    ]);
+    expect(listRunGaps('kvm', ['hangs'])).toEqual([expect.stringMatching(/^meta-data, .*port-in-use, promote-demote/)]);
+  });
+
+  test.for([
+    ['....', ['whether the clients notice an outage']],
+    ['.XX.', []],
+  ] as const)('include the clients if they never failed during a power loss: %s', ([pattern, expected]) => {
+    const history = buildPowerLoss({ clients: buildClientRun(buildWrites(pattern), faultAt), rule: { halts: true } });
+
+    expect(listRunGaps('kvm', undefined, [history])).toEqual(expected);
   });
 });

@@ -25,3 +25,7 @@ export class CheckedLab extends RealLab {
     return { exitCode, all, results, findings };
   }
 }
+
+/** Returns the verdict for an outage above the limit. The suites share their machine, so it may be starved. */
+export const getOverLimitVerdict = (output: string) =>
+  /isStarved|starved machine/.test(output) ? 'unknown' : 'failed';

@@ -4,6 +4,7 @@ import type { CheckRecording } from '../../../src/experiment/history/record.ts';
 import type { ScenarioResult } from '../../../src/experiment/report/wording/results.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { createProject } from '../project.ts';
+import { getOverLimitVerdict } from './checked-lab.ts';
 
 /* Compares the figures of `lab check` with what a client that shares no code with it has seen. */
 
@@ -70,7 +71,8 @@ describe('downtime', { timeout: 1_200_000 }, () => {
 
     const { exitCode, stdout } = await start('check', '--only', 'power', '--max-downtime', '1s');
 
-    expect(stdout).toMatch(/FAILED +192.168.77.100:80 accepted no connection for .* \(limit: 1.0 s\)/);
+    const [, verdict] = /(\w+) +192.168.77.100:80 accepted no connection for .* \(limit: 1.0 s\)/.exec(stdout) ?? [];
+    expect(verdict?.toLowerCase(), stdout).toBe(getOverLimitVerdict(stdout));
     expect(stdout).toContain('lab opened TCP connections but sent no request');
     expect(exitCode).toBe(1);
   });

@@ -136,6 +136,7 @@ export const clusterScenarios: Readonly<Record<string, ClusterScenario>> = {
     source: 'Pacemaker Explained, "Fencing and Quorum"',
     buildsOn: ['standby', 'power'],
     fault: (guest) => ['cut', guest],
+    startsFenceRace: true,
   },
   // Many servers never write and so need not move, but the cluster must not lose the resource.
   'disk-errors': {

@@ -45,6 +45,11 @@ export function summarizeFigures(figures: ScenarioFigures): string | undefined {
     requests === undefined ? undefined : `${failedRequests} of ${pluralize(requests, 'request')} failed`,
     `the longest outage was ${formatLongestDowntime(figures)}`,
     describeTotalDowntime(figures),
+    describeStarvation(figures),
   ];
   return parts.filter((part) => part !== undefined).join('; ');
 }
+
+/** Warns about figures from a starved machine. Returns undefined for any other. */
+export const describeStarvation = ({ isStarved, cpuPressure = 0 }: ScenarioFigures): string | undefined =>
+  isStarved && `measured on a starved machine: tasks waited for a CPU ${Math.round(100 * cpuPressure)} % of the time`;

@@ -10,6 +10,9 @@ import {
 import { describeEvidence, isConfigurationPath } from './evidence.ts';
 import { describeViolation, describeWriteLoss } from './violations.ts';
 import type { PolicySettings } from '../../history/record.ts';
+import { isSlowRecovery } from '../../verdict/starvation.ts';
+import { describeStarvation } from './figures.ts';
+import { measureScenario } from '../../verdict/measure.ts';
 
 const phasePrefixes = { setup: 'before any fault, ', fault: '', recovery: 'after the fault was cleared, ' };
 
@@ -19,7 +22,12 @@ const maxRelated = 2;
 const maxContextLines = 3;
 
 /** Describes a finding's symptom and when it occurred. */
-export function describeFinding({ violation }: ScenarioFinding): string {
+export function describeFinding({ violation, severity, isPreparation }: ScenarioFinding): string {
+  if (isPreparation) {
+    const prefix =
+      severity === 'failed' ? 'while lab moved the service into place,' : 'could not prepare the scenario:';
+    return `${prefix} ${describeViolation(violation)}`;
+  }
   const hasPrefix = violation.phase && violationCategories[violation.type] !== 'advisory';
   return `${hasPrefix ? phasePrefixes[violation.phase] : ''}${describeViolation(violation)}`;
 }
@@ -82,9 +90,11 @@ export function summarizeHistory(
   const describe = (finding: ScenarioFinding) => {
     // The phase is meaningless in a health check that no fault follows.
     const symptom = history.rule ? describeFinding(finding) : describeViolation(finding.violation);
-    return [symptom, ...describeCauses(finding), ...describeContext(finding), finding.exemption ?? []]
-      .flat()
-      .join('; ');
+    const starvation = isSlowRecovery(finding.violation)
+      ? describeStarvation(measureScenario({ histories: [history] }))
+      : undefined;
+    const remarks = [finding.exemption ?? [], starvation ?? []].flat();
+    return [symptom, ...describeCauses(finding), ...describeContext(finding), ...remarks].join('; ');
   };
   const failures = findings.filter(({ severity }) => severity !== 'warning');
   const warnings = [...new Set(findings.filter(({ severity }) => severity === 'warning').map(describe))];

@@ -8,6 +8,8 @@ import { mayNeedRejoin } from '../../verdict/rejoin.ts';
 import { type Violation, violationCategories } from '../../history/violation.ts';
 import { describeCauses, describeContext, describeFinding } from './findings.ts';
 import { describeOutage, type OutageBreakdown } from './outage.ts';
+import { isSlowRecovery } from '../../verdict/starvation.ts';
+import { describeStarvation } from './figures.ts';
 
 /**
  * A scenario without a new finding, or one finding. `lab check --json` prints each result as a line. Only a scenario's
@@ -45,10 +47,13 @@ export interface ScenarioResult
   readonly rerun?: string;
 }
 
-function getHint(record: ScenarioRecord, { violation, evidence, exemption }: ScenarioFinding): string | undefined {
+function getHint(record: ScenarioRecord, finding: ScenarioFinding): string | undefined {
+  const { violation, evidence, exemption, severity, isPreparation } = finding;
   const { type, phase, resource = '', persists } = violation;
   const describeAcceptance = (key: string) => `to accept this risk, set cluster.accept.${key} to a reason in lab.yaml`;
   if (exemption !== undefined) return undefined;
+  if (severity === 'unknown' && !isPreparation && isSlowRecovery(violation))
+    return 'run the check again when the machine is less busy';
   if (type === 'former-primary') return "set cluster.rejoin in lab.yaml to commands that copy the new primary's data";
   if (mayNeedRejoin(record, violation))
     return 'if a former primary needs manual recovery, set cluster.rejoin in lab.yaml to the commands for it';
@@ -123,6 +128,7 @@ export function listResultDetails(result: ScenarioResult): readonly (readonly [l
     ...toBlock('cause', result.causes),
     ...toBlock('context', result.context),
     ['note', exemption],
+    ['note', describeStarvation(result)],
     ['note', repeats && `same finding as in scenario "${repeats}"`],
     ['fix', fix && formatFix(fix, scenario)],
     ['hint', hint],

@@ -12,6 +12,7 @@ import { checkLostWrites } from './lost-writes.ts';
 import { checkDuplicateWrites } from './duplicate-writes.ts';
 import { checkConcurrentWriters } from './concurrent-writers.ts';
 import { checkAvailability } from './availability.ts';
+import { checkImpossibleResponses } from './impossible-responses.ts';
 
 /** Every checker sees every period, whatever the others have found. To add one, create its file and list it here. */
 const periodCheckers = [
@@ -45,9 +46,11 @@ export const checkPeriod = (history: FaultHistory, period: ObservationPeriod): r
     .flatMap((check) => check(history, period))
     .map((violation) => ({ ...violation, phase: getScenarioPhase(period) }));
 
-/** Returns the violations that the clients or the probe saw. */
-export const checkRequests = (history: FaultHistory): readonly Violation[] =>
-  requestCheckers.flatMap((check) => check(history));
+/** Returns the violations that the clients or the probe saw. Clients that measure something else can show none. */
+export function checkRequests(history: FaultHistory): readonly Violation[] {
+  const impossible = checkImpossibleResponses(history);
+  return impossible.length > 0 ? impossible : requestCheckers.flatMap((check) => check(history));
+}
 
 /** Returns every violation in a history: those of each period in order, then those that the clients saw. */
 export function checkHistory(history: FaultHistory): readonly Violation[] {

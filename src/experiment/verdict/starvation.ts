@@ -1,0 +1,14 @@
+import type { Violation } from '../history/violation.ts';
+
+/**
+ * Tasks wait for a CPU this often once there are about twice as many as the machine can run. lab's default number of
+ * worker clusters stays below it (docs/internals/benchmarks.md).
+ */
+const starvedPressure = 0.85;
+
+/** Checks whether the machine was too busy for a measured duration to say much about the cluster. */
+export const isStarved = (cpuPressure = 0): boolean => cpuPressure >= starvedPressure;
+
+/** Checks whether a violation only says that an outage took too long, which starvation could explain. */
+export const isSlowRecovery = ({ type, persists }: Violation): boolean =>
+  (type === 'downtime' || type === 'failing-requests') && !persists;
