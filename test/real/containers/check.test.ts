@@ -43,6 +43,8 @@ test('a bug is printed with a rerun command, and appears in the JUnit and HTML r
     `  FAILED   ${message}`,
     '           rerun   lab check web --only main-process-dies',
     '0 passed, 1 failed',
+    'Not tested:',
+    expect.stringMatching(/^ {2}- meta-data, .*, standby, .*: left out by --only$/),
     'Report: lab-report/check/report.html',
   ]);
   expect(exitCode).toBe(1);
