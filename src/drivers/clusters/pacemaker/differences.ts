@@ -37,7 +37,7 @@ function describeManagedDevices(lab: Lab, agents: readonly FenceAgent[], { state
   const delays = devices.flatMap(({ agent, guest }) => {
     const seconds = getFenceDelaySeconds(lab, agent, guest);
     return seconds > 0
-      ? `; fencing of ${guest.name} is delayed by ${seconds} s so that ${guest.name} survives a network partition`
+      ? `; fencing of ${guest.name} is delayed by ${seconds} s so that the nodes cannot fence each other at once`
       : [];
   });
   return [`${reason}; using lab's fence devices${delays.join('')}`];
