@@ -21,7 +21,9 @@ setup:
   packages: [python3, socat]
   files: [{ from: web.service, to: /etc/systemd/system/web.service }]
 cluster: { resources: resources.xml }`,
-  'resources.xml': `<resources><group id="site">${address()}${web()}</group></resources>`,
+  'resources.xml': `<configuration>
+    <resources><group id="site">${address()}${web()}</group></resources>
+  </configuration>`,
   'locks.service': `[Service]
 ExecStart=/usr/bin/socat TCP-LISTEN:7000,fork,reuseaddr${options} "SYSTEM:exec 9>/run/web.lock; flock 9; echo; cat"
 [Install]
