@@ -27,8 +27,11 @@ export function installEscapeFilter(stream: NodeJS.WriteStream): void {
     );
 }
 
+/** The styles that lab uses, with the SGR codes that turn them on. 22 and 39 turn them off. */
+export const styleCodes = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, magenta: 35, cyan: 36, redBright: 91 };
+
 /** Matches the sequences that `createStyler` emits. The capture group makes split() keep them at odd indexes. */
-const colourPattern = new RegExp(String.raw`(\x1b\[(?:1|2|22|31|32|33|36|39|91)m)`);
+const colourPattern = new RegExp(String.raw`(\x1b\[(?:${Object.values(styleCodes).join('|')}|22|39)m)`);
 
 /** Wraps a stream so that lab's colours pass through. All other escape sequences are still stripped. */
 export function createColourStream(stream: NodeJS.WriteStream): NodeJS.WriteStream {

@@ -169,14 +169,14 @@ test('JUnit has the same figures as the JSON events', () => {
 
 test.for([
   { failback: 9, lines: [] },
-  { failback: 10, lines: ['           6.0 s of downtime in total'] },
+  { failback: 10, lines: ['           all outages add up to 6.0 s'] },
 ])('after an outage of 5 s and another of $failback requests, the total is shown as $lines', ({ failback, lines }) => {
   const attempts = buildAttempts(`.${'X'.repeat(50)}${'.'.repeat(30)}${'X'.repeat(failback)}.`);
   const history = buildPowerLoss({ probe: { attempts, began: faultAt, maxDowntimeMs: 60_000 } });
 
   const { terminal } = report([buildRecord('power', [], { histories: [history] })], { measuredBy: 'probe' });
 
-  expect(terminal.filter((line) => line.includes('total'))).toEqual(lines);
+  expect(terminal.filter((line) => line.includes('outages add up'))).toEqual(lines);
 });
 
 test('guest output cannot control the terminal', () => {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { installEscapeFilter, createColourStream, createRawStream } from '../../src/cli/terminal.ts';
+import { installEscapeFilter, createColourStream, createRawStream, styleCodes } from '../../src/cli/terminal.ts';
 import { createStyler } from '../../src/cli/reporters/format.ts';
 import { createTestEnvironment, createTempDirectory } from './process.ts';
 import { createTestTerminal } from './screen.ts';
@@ -75,4 +75,8 @@ test("the cursor stream writes bytes and reports its terminal's size", () => {
 
   expect(chunks).toEqual([Buffer.from('\x1b[K')]);
   expect([screen.columns, screen.rows]).toEqual([80, 24]);
+});
+
+test.for(Object.entries(styleCodes))('the filter knows the code of the style %s', ([style, code]) => {
+  expect(createStyler(true)(style as keyof typeof styleCodes, 'text')).toContain(`\x1b[${code}mtext`);
 });

@@ -1,13 +1,17 @@
 import { styleText } from 'node:util';
 import type { EngineEvent, StepInfo } from '../../model/event.ts';
+import { type styleCodes } from '../terminal.ts';
 
 /** The event that lists all steps of a run. */
 export type RunOutlineEvent = Extract<EngineEvent, { event: 'outline' }>;
 
 export type OutlinedChapter = RunOutlineEvent['chapters'][number];
 
+/** The escape filter would print any other style as text. */
+type TextStyle = keyof typeof styleCodes;
+
 /** Applies a terminal style to text, or returns it unchanged if colours are disabled. */
-export type TextStyler = (format: Parameters<typeof styleText>[0], text: string) => string;
+export type TextStyler = (format: TextStyle | TextStyle[], text: string) => string;
 
 export function createStyler(colours: boolean): TextStyler {
   // Without this option, newer Node versions do their own TTY detection on stdout.

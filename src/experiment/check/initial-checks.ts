@@ -214,8 +214,8 @@ export async function assertClientsWork(run: CheckRun): Promise<void> {
     const toCommand = (program: string, ...args: readonly string[]) => quoteArgv([launcher, resolve(program), ...args]);
     const hints = [
       'the cluster is healthy, so check the client program and the server it connects to',
-      `to read by hand, run: ${toCommand(read)}`,
-      ...(write === undefined ? [] : [`to write by hand, run: ${toCommand(write, '1')}`]),
+      `to read by hand, run:\n    ${toCommand(read)}`,
+      ...(write === undefined ? [] : [`to write by hand, run:\n    ${toCommand(write, '1')}`]),
     ];
     if (!canJoinLabNetwork(run.tested.context))
       hints.push(

@@ -8,6 +8,7 @@ import { hasFinalRead } from './checkers/client-reads.ts';
 import { getFaultPeriod } from '../history/samples.ts';
 import { getExcusedUntil } from './checkers/availability.ts';
 import { isStarved } from './starvation.ts';
+import { checkImpossibleResponses } from './checkers/impossible-responses.ts';
 
 /** What a scenario cost the service's users. A figure is undefined if nothing measured it. */
 export interface ScenarioFigures {
@@ -73,7 +74,8 @@ function countRequests(runs: readonly ClientHistory[]): ScenarioFigures {
 
 /** Computes a scenario's figures. */
 export function measureScenario(record: MeasuredRecord): ScenarioFigures {
-  if (listMeasuredSpans(record).length === 0) return {};
+  const isMeaningless = listMeasuredHistories(record).flatMap(checkImpossibleResponses).length > 0;
+  if (isMeaningless || listMeasuredSpans(record).length === 0) return {};
   const outages = listScenarioOutages(record);
   const [longest] = outages;
   // Writes can also be lost while the service is being moved into place.

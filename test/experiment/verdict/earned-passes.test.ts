@@ -7,6 +7,7 @@ import { readOperation } from '../client-operations.ts';
 import { buildClientRun, buildPowerLoss, buildWrites, faultAt } from './measured-record.ts';
 import { buildRecord, exempt, judgeHistory, judgeRecord, listResults } from './records.ts';
 import { type HistoryOverrides, promotableWeb, simulateFault, webClone } from './scripted-history.ts';
+import { measureScenario } from '../../../src/experiment/verdict/measure.ts';
 
 describe('clients that are answered throughout a power loss', () => {
   const began = faultAt - 1000;
@@ -42,6 +43,12 @@ describe('clients that are answered throughout a power loss', () => {
     ['the service runs without Pacemaker', 'O-', { clients: reads, fences: false }],
   ])('are believed if %s', ([, during, overrides]) => {
     expect(judge(during, overrides)).toEqual([]);
+  });
+
+  test('yield no figures', () => {
+    const history = buildPowerLoss({ serverIds: ['web'], clients: reads });
+
+    expect(measureScenario({ histories: [history] })).toEqual({});
   });
 
   test('are believed if they waited for the failover', () => {

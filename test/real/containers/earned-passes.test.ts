@@ -46,7 +46,7 @@ test.for([
 test('a broken client is reported with a command that repeats its error', async () => {
   const { exitCode, all } = await lab.run('check', '--only', 'power', '--read', './wrong-port.sh');
 
-  const [, command = ''] = /to read by hand, run: (.*)/.exec(all) ?? [];
+  const [, command = ''] = /to read by hand, run:\s+(.*)/.exec(all) ?? [];
   const options = { env: environment, reject: false };
   expect((await execa('sh', ['-c', command], options)).stderr, all).toContain('Connection refused');
   expect((await execa('sh', ['-c', command.replace('wrong-port', 'read')], options)).exitCode).toBe(0);

@@ -34,7 +34,7 @@ export const formatLongestDowntime = ({ downtimeMs, stream }: ScenarioFigures): 
 /** Describes the total downtime if it is at least a second and a tenth more than the longest outage. */
 export function describeTotalDowntime({ downtimeMs = 0, totalDowntimeMs = 0 }: ScenarioFigures): string | undefined {
   if (totalDowntimeMs - downtimeMs < Math.max(1000, downtimeMs / 10)) return undefined;
-  return `${formatElapsed(totalDowntimeMs)} of downtime in total`;
+  return `all outages add up to ${formatElapsed(totalDowntimeMs)}`;
 }
 
 /** Summarises figures in one sentence. Returns undefined if nothing was measured. */
