@@ -75,7 +75,7 @@ export class ClusterUnderTest {
     return new ClusterUnderTest(context, inspection, view, resources);
   }
 
-  /** Any node can answer questions about the configuration. */
+  /** The node on which to read or edit the cluster configuration, which all nodes share. */
   get firstNode(): Host {
     return this.context.hosts.host(assertDefined(this.nodes[0], 'a node'));
   }

@@ -68,7 +68,7 @@ export interface TestRunResult extends JunitTestCase {
   readonly report: string;
   /** Whether the cluster remains in the state that this test left it in. */
   readonly isKept: boolean;
-  /** What the clients saw that does not fail the test. */
+  /** The findings that do not fail the test, such as accepted violations. */
   readonly warnings: readonly string[];
 }
 
