@@ -23,6 +23,7 @@ my %linux_constants = (
   sethostname       => [170,       161],
   setns             => [308,       268],
   umount2           => [166,       39],
+  unshare           => [272,       97],
   O_NOFOLLOW        => [0400000,   0100000],
   O_PATH            => [010000000, 010000000],
 );

@@ -17,7 +17,7 @@ export function createFakeSubject(
   const reports = join(createTempDirectory(), 'lab-report');
   const events: TimedClusterEvent[] = [];
   const subject: Testbed = {
-    environment: () => Promise.resolve({ env: { ...process.env, ...env }, wrap: (argv) => argv, calls: '' }),
+    environment: () => Promise.resolve({ env: { ...process.env, ...env }, wrap: (argv) => argv }),
     startCpuPressureMeter: () => Promise.resolve(() => Promise.resolve(undefined)),
     record(name) {
       const directory = join(reports, name);

@@ -2,32 +2,42 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import type { LabContext } from '../../context/context.ts';
-import type { ResolvedSession } from '../../context/session.ts';
+import { emitNotice, type ResolvedSession } from '../../context/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { startProgram } from '../../hosts/programs.ts';
 import { quoteArgv, renderShellVariables } from '../../util/quote.ts';
 import { controlSocketPath } from '../../hosts/ssh.ts';
 import { getUsername } from '../../labs/creator-file.ts';
+import { sshDirectoryPath } from '../../labs/registry.ts';
+import { getErrorMessage } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { getSandboxNsenterArgs, readSandboxInitPid } from '../../sandbox/host/start.ts';
 import logCallScript from './log-call.sh';
 import runClientScript from './run-client.sh';
+import { buildTunnelArgv, openTunnel } from './tunnel/open-tunnel.ts';
 
 export interface TestEnvironment {
   /** The test's environment variables. */
   readonly env: NodeJS.ProcessEnv;
   /**
-   * Wraps a test command so that it can reach the guests. With a local sandbox, the command runs in the sandbox's
-   * network namespace.
+   * Wraps a test command so that it can reach the guests. It runs in a local sandbox's network namespace, or in a
+   * tunnel to a remote sandbox.
+   * @throws LabError if the tunnel has broken
    */
   readonly wrap: (argv: Argv) => Argv;
-  /** The log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */
-  readonly calls: string;
+  /** Closes the tunnel, if there is one. */
+  readonly close?: () => void;
 }
+
+/** The directory of the wrappers, and of the other files that make up the environment. */
+const getTestDirectory = ({ journal }: LabContext) => join(sshDirectoryPath(journal.path), 'test');
+
+/** Returns the log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */
+export const getCallLogPath = (context: LabContext): string => join(getTestDirectory(context), 'calls');
 
 /** Runs "$@" with the file $0 mounted over /etc/hosts. Only that program and its children see the mount. */
 const bindHostsScript = 'mount --bind "$0" /etc/hosts && exec "$@"';
@@ -65,37 +75,61 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
 
 /** Checks whether tests and clients run in the sandbox's network, and so can reach every address in the lab. */
 export const canJoinLabNetwork = ({ sandbox, lab }: LabContext): boolean =>
-  sandbox !== undefined && sandbox.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'host';
+  sandbox !== undefined && getDrivers(lab).hypervisor.sandbox === 'host';
+
+/**
+ * Gives local programs access to the lab's network. Returns undefined if they have to use this machine's own routes.
+ * @param hostsPath - the file that replaces /etc/hosts
+ */
+async function joinLabNetwork(
+  context: LabContext,
+  hostsPath: string,
+): Promise<Pick<TestEnvironment, 'wrap' | 'close'> | undefined> {
+  const { session, hosts, sandbox } = context;
+  if (!sandbox || !canJoinLabNetwork(context)) return undefined;
+  const { machine } = sandbox;
+  if (machine.login)
+    return openTunnel(context, hostsPath).catch((error: unknown) => {
+      emitNotice(session, `${getErrorMessage(error)}\n  tests and clients can reach the guests only with ssh`);
+      return undefined;
+    });
+  const leader = await readSandboxInitPid(hosts.host('local'), sandbox);
+  if (!leader) return undefined;
+  // Only root can enter the network namespace directly. Other users must also enter the sandbox's user namespace.
+  const target = machine.isRoot ? ['--target', String(leader)] : getSandboxNsenterArgs(machine, leader);
+  const withHosts = ['unshare', '--mount', 'sh', '-c', bindHostsScript, hostsPath];
+  return { wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
+}
 
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
- * addresses, and access to the sandbox network.
+ * addresses, and access to the sandbox network. The caller must close it.
  * @param sshOptions - extra options for `ssh` and `scp`
  */
 export async function prepareTestEnvironment(
   context: LabContext,
   sshOptions: readonly string[] = [],
 ): Promise<TestEnvironment> {
-  const { session, lab, hosts, sandbox } = context;
-  const baseEnv = session.env ?? process.env;
+  const { session, lab } = context;
   const { path: config } = await writeSshConfig(context);
-  const leader = sandbox && canJoinLabNetwork(context) && (await readSandboxInitPid(hosts.host('local'), sandbox));
-  // On Debian, a regular user's PATH omits the directories that contain tools such as ip(8).
-  const path = `${baseEnv.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
-  // Inside the sandbox network, ssh can reach the guests directly.
-  const ssh = ['-F', config, ...(leader ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
-  const directory = join(dirname(config), 'test');
+  const directory = getTestDirectory(context);
   await mkdir(directory, { recursive: true });
-  const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
-  for (const [name, argv] of Object.entries(programs)) {
-    await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, program: quoteArgv(argv) }));
-    await writeFile(join(directory, name), logCallScript, { mode: 0o755 });
-  }
   const hostsPath = join(directory, 'hosts');
   await writeFile(
     hostsPath,
     renderTestHostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''),
   );
+  const network = await joinLabNetwork(context, hostsPath);
+  // Inside the sandbox network, ssh can reach the guests directly.
+  const ssh = ['-F', config, ...(network ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
+  const baseEnv = session.env ?? process.env;
+  // On Debian, a regular user's PATH omits the directories that contain tools such as ip(8).
+  const path = `${baseEnv.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
+  const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
+  for (const [name, argv] of Object.entries(programs)) {
+    await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, program: quoteArgv(argv) }));
+    await writeFile(join(directory, name), logCallScript, { mode: 0o755 });
+  }
   const env = {
     ...omitProxyVariables(baseEnv),
     ...getLabVariables(session),
@@ -106,13 +140,7 @@ export async function prepareTestEnvironment(
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
   };
-  const calls = join(directory, 'calls');
-  if (!leader) return { env, calls, wrap: (argv) => argv };
-  const { machine } = sandbox;
-  // Only root can enter the network namespace directly. Other users must also enter the sandbox's user namespace.
-  const target = machine.isRoot ? ['--target', String(leader)] : getSandboxNsenterArgs(machine, leader);
-  const withHosts = ['unshare', '--mount', 'sh', '-c', bindHostsScript, hostsPath];
-  return { env, calls, wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
+  return { env, wrap: (argv) => argv, ...network };
 }
 
 /** Removes the proxy variables: a proxy cannot reach the guests, and the sandbox network cannot reach a proxy. */
@@ -132,12 +160,16 @@ function getLabVariables(session: ResolvedSession) {
  * @returns the script's path
  */
 export async function writeClientLauncher(context: LabContext): Promise<string> {
-  const { env, wrap, calls } = await prepareTestEnvironment(context);
+  const { env, wrap, close } = await prepareTestEnvironment(context);
+  close?.();
+  const directory = getTestDirectory(context);
   // The user's own variables may hold secrets, so the script inherits them instead.
   const variables = Object.entries(env).filter(([name, value]) => value !== process.env[name]);
   const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
-  const argv = wrap(['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)]);
-  const path = resolve(calls, '../../run-client');
+  const inEnv: Argv = ['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)];
+  // lab's own tunnel does not outlive this command.
+  const argv = close ? await buildTunnelArgv(context, join(directory, 'hosts'), inEnv) : wrap(inEnv);
+  const path = resolve(directory, '../run-client');
   await writeFile(`${path}.values`, renderShellVariables({ wrapper: quoteArgv(argv) }));
   await writeFile(path, runClientScript, { mode: 0o755 });
   return path;

@@ -1,3 +1,4 @@
+import type { TestEnvironment } from '../programs/test-environment.ts';
 import { LabError } from '../../model/errors.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
@@ -50,6 +51,8 @@ export interface ExperimentRunner extends Pick<Recording, 'began' | 'directory' 
   readonly addWarning: (message: string) => void;
   /** See `startCpuPressureMeter` in observer/cpu-pressure.ts. */
   readonly startCpuPressureMeter: () => Promise<() => Promise<number | undefined>>;
+  /** Returns the environment that the user's programs need to reach the guests. It lasts until the scenario ends. */
+  readonly environment: () => Promise<TestEnvironment>;
   /**
    * Starts clients, whose requests appear in the report. They run until they are stopped or the scenario ends.
    * @throws LabError if their first request fails

@@ -13,11 +13,9 @@ import { describeClusterEvent } from '../history/events.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
 
 /** The cluster on which an experiment runs. */
-export interface Testbed extends Pick<ExperimentRunner, 'startCpuPressureMeter'> {
+export interface Testbed extends Pick<ExperimentRunner, 'startCpuPressureMeter' | 'environment'> {
   /** Starts recording the cluster for the named report. */
   readonly record: (name: string) => Promise<Recording>;
-  /** Returns the environment that the user's programs need to reach the guests. */
-  readonly environment: () => Promise<TestEnvironment>;
   readonly signal?: AbortSignal;
 }
 
@@ -36,6 +34,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const failures: string[] = [];
   const warnings: string[] = [];
   const clientRuns: RunningClients[] = [];
+  let environment: TestEnvironment | undefined;
   const getOutcome = () => {
     const histories = clientRuns.map(({ history }) => history);
     return { ...contents, output, failures, command, seed, clients: mergeClientActivity(histories, began) };
@@ -57,9 +56,10 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
       contents.notes.push(`Warning: ${message}`);
     },
     writeReport: (isLive) => recording.writeReport({ ...getOutcome(), isLive }),
+    environment: async () => (environment ??= await testbed.environment()),
     async startClients(config) {
       const log = createJepsenLog(directory, clientRuns.length + 1);
-      const clients = await startUserClients(config, await testbed.environment(), log, testbed.signal);
+      const clients = await startUserClients(config, await runner.environment(), log, testbed.signal);
       clientRuns.push(clients);
       return clients;
     },
@@ -77,6 +77,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     throw thrown instanceof InterruptedError ? addInterruptHint(thrown, experiment, report) : thrown;
   } finally {
     for (const clients of clientRuns) await clients.stop();
+    environment?.close?.();
     ms = Date.now() - began;
     await recording.end({ ...getOutcome(), passed }, experiment.parent?.report.workers);
   }

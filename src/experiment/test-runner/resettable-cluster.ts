@@ -35,7 +35,7 @@ import { InvalidInputError, isExpectedFailure, ClusterStartError, RunFailedError
 import type { StepEvent } from '../../model/event.ts';
 import { startRecording } from '../run/recording.ts';
 import type { Testbed } from '../run/run-experiment.ts';
-import { buildSshMultiplexingArgs, prepareTestEnvironment } from '../programs/test-environment.ts';
+import { buildSshMultiplexingArgs, getCallLogPath, prepareTestEnvironment } from '../programs/test-environment.ts';
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 
 /**
@@ -162,10 +162,13 @@ export function createResettableCluster(session: Session, options: ClusterOption
     const opened = (await tryRestore(snapshot)) ?? (await startAndOpen(snapshot));
     if (isFirstUse) await onOpen?.(opened, snapshot);
     isFirstUse = false;
-    const { env, wrap, calls } = await prepareTestEnvironment(opened, await buildSshMultiplexingArgs());
+    const calls = getCallLogPath(opened);
     return {
       record: (name) => startRecording(opened, name, calls),
-      environment: () => Promise.resolve({ env: { ...env, LAB_CALLS: calls }, wrap, calls }),
+      async environment() {
+        const environment = await prepareTestEnvironment(opened, await buildSshMultiplexingArgs());
+        return { ...environment, env: { ...environment.env, LAB_CALLS: calls } };
+      },
       startCpuPressureMeter: () => startCpuPressureMeter(opened),
       signal: session.signal,
     };

@@ -242,7 +242,7 @@ export async function runTestsOnClusters(
     running.add(run);
     showRunning();
     const testOptions = { ...options, clients: options.getClients?.(), command: options.getRerunCommand(run) };
-    const experiment = createUserTestExperiment(run, await cluster.environment(), testOptions);
+    const experiment = createUserTestExperiment(run, testOptions);
     const describeWait = () => `running ${run.path}`;
     const outcome = await awaitWithProgress(options, describeWait, runExperiment(cluster, experiment));
     running.delete(run);

@@ -3,7 +3,6 @@ import { describeClusterEvent, type TimedClusterEvent } from '../history/events.
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { Experiment } from '../run/experiment.ts';
 import { runUserProgram } from '../programs/run-program.ts';
-import type { TestEnvironment } from '../programs/test-environment.ts';
 import { runWithProcessCleanup } from '../run/test-lock.ts';
 import type { TestRun } from './runs.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
@@ -56,7 +55,6 @@ const isInformativeFailure = ({ failure }: TimedClusterEvent) =>
 /** Creates the experiment for one `lab test` program. It must exit with 0, and the clients must see no violation. */
 export const createUserTestExperiment = (
   { path, seed, logs }: TestRun,
-  { env, wrap }: TestEnvironment,
   { command, within, clients }: UserTestOptions,
 ): Experiment => ({
   name: logs,
@@ -64,6 +62,7 @@ export const createUserTestExperiment = (
   seed,
   async scenario(runner) {
     const { signal, log, events, addFailure, addWarning } = runner;
+    const { env, wrap } = await runner.environment();
     const source = clients && (await withCpuPressure(runner, await runner.startClients(clients.config)));
     const { failure } = await runWithProcessCleanup((markerEnv) =>
       runUserProgram(wrap([resolve(path)]), { ...env, ...markerEnv, LAB_SEED: String(seed) }, within, signal, log),

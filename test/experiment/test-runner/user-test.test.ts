@@ -14,13 +14,14 @@ const failed = (operation: string, output: string): TimedClusterEvent => {
 test('a failed test’s verdict includes output from a failed start but not a failed monitor', async () => {
   const path = join(createTempDirectory(), 'test.sh');
   writeFileSync(path, '#!/bin/sh\necho no answer; exit 1\n', { mode: 0o755 });
-  const environment = { env: process.env, wrap: <T>(argv: T) => argv, calls: '' };
-  const { scenario } = createUserTestExperiment({ path, seed: 1, logs: 'test' } as TestRun, environment, {
+  const environment = { env: process.env, wrap: <T>(argv: T) => argv };
+  const { scenario } = createUserTestExperiment({ path, seed: 1, logs: 'test' } as TestRun, {
     within: 60_000,
   });
   const runner: Partial<ExperimentRunner> = {
     events: () => [failed('monitor', 'dead'), failed('start', 'no licence')],
     addFailure: vi.fn(),
+    environment: () => Promise.resolve(environment),
   };
 
   await scenario(runner as ExperimentRunner);
