@@ -12,6 +12,9 @@ setup:
     - ln -s /usr/lib/postgresql/*/bin/pg_ctl /usr/lib/postgresql/*/bin/psql /usr/local/bin/
     # Debian 12's "crm_attribute -p" rejects the score -INFINITY, which the agent needs. crm_master does the same job.
     - sed -i 's/crm_attribute -p /crm_master -l reboot /' /usr/lib/ocf/lib/heartbeat/ocf-shellfuncs
+    # Whenever one of the two files changes, a running server reloads it.
+    - command: su - postgres -c '! pg_ctl status -D data || pg_ctl reload -D data'
+      files: [ha.conf, pg_hba.conf]
 cluster:
   resources: resources.crm
   # Runs once, on db1. Each command starts afresh, so it can be repeated after a failure or an interruption.

@@ -29,6 +29,7 @@ export function createTemplateProject() {
       const [, cause = 'a cause in the README'] = /fails with `(.*?)`/.exec(section) ?? [];
       return { exitCode, all, cause };
     },
+    failOver: () => followSection('Fail over by hand'),
     undoMistake: () => followSection('Undo the mistake'),
   };
 }

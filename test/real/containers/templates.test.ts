@@ -9,7 +9,7 @@ const names = [...templates.keys()].filter((name) => name !== 'drbd');
 const labs = ['bookworm', 'trixie'].flatMap((release) => names.map((name) => ({ name, release })));
 
 describe.for(labs)('the $name template on $release', ({ name, release }) => {
-  const { lab, path, connect, tryMistake, undoMistake } = createTemplateProject();
+  const { lab, start, path, connect, tryMistake, undoMistake, failOver } = createTemplateProject();
 
   beforeAll(async () => {
     await lab('init', '--template', name);
@@ -42,5 +42,24 @@ describe.for(labs)('the $name template on $release', ({ name, release }) => {
 
     expect(exitCode, all).toBe(0);
     expect(await connect()).toMatchObject({ exitCode: 0 });
+  });
+
+  test.runIf(name === 'postgresql')('lets the former primary rejoin after a failover by hand', async () => {
+    const { exitCode, all } = await failOver();
+
+    expect(exitCode, all).toBe(0);
+    await lab('status');
+  });
+
+  test.runIf(name === 'postgresql')('points to cluster.rejoin if the former primary does not start', async () => {
+    await lab('fault', 'power', 'db2');
+    await lab('wait', 'pgsql', '--promoted', '--not-on', 'db2');
+    await lab('fault', 'end');
+
+    for (const command of ['up', 'status']) {
+      const { exitCode, all } = await start(command);
+      expect(all.replace(/\s+/g, ' ')).toContain('on a former primary, first run the commands in cluster.rejoin');
+      expect(exitCode).toBe(1);
+    }
   });
 });

@@ -74,10 +74,11 @@ export async function readPacemakerProblems(
   ]);
   if (!state) return [createMissingNodeProblem(`Pacemaker is not responding on ${node}`)];
   const isInResourceFile = (text: string) => isMentionedInResourceFile(lab, text);
+  const canRejoin = Boolean(lab.cluster.rejoin?.length);
   return [
     ...listSettingWarnings(state, node),
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
-    ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile }),
+    ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile, canRejoin }),
     ...failedChecks.map(createHealthCheckProblem),
   ];
 }

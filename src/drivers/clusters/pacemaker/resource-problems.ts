@@ -20,17 +20,24 @@ export interface ResourceReading {
   readonly configuration: Element;
   /** Whether `cluster.resources` contains a setting or ID. */
   readonly isInResourceFile: (text: string) => boolean;
+  /** Whether lab.yaml defines `cluster.rejoin`. */
+  readonly canRejoin?: boolean;
 }
 
+/** An agent's own advice may be to remove its lock, which would skip the resynchronisation. */
+export const rejoinAdvice = 'on a former primary, first run the commands in cluster.rejoin';
+
 /** Lists the resources that Pacemaker has given up on, entirely or on some node. */
-export function listFailureErrors(state: PacemakerState, node: string): readonly ClusterError[] {
+export function listFailureErrors(state: PacemakerState, node: string, canRejoin = false): readonly ClusterError[] {
+  const describeRetry = (id: string) =>
+    `retry ${id} after fixing the cause${canRejoin && state.promotable.includes(id) ? ` (${rejoinAdvice})` : ''}`;
   const toError = (id: string, message: string): ClusterError => ({
     name: 'resource-failed',
     area: 'resources',
     severity: 'error',
     failedResource: id,
     message,
-    fix: createCommandFix(`retry ${id} after fixing the cause`, node, ['crm_resource', '--cleanup', '--resource', id]),
+    fix: createCommandFix(describeRetry(id), node, ['crm_resource', '--cleanup', '--resource', id]),
   });
   const describeFailure = (id: string) =>
     `${id} has failed${state.unmanaged.includes(id) ? ' and is blocked' : ''}: ${listFailuresOf(state, id).join('; ')}`;
@@ -64,7 +71,7 @@ export function listResourceProblems(reading: ResourceReading): readonly Cluster
   }
   // The members of a group share their bans and settings.
   const distinct = new Map([...ids.flatMap(judge), ...listBanWarnings(reading)].map((item) => [item.message, item]));
-  return [...listFailureErrors(state, node), ...distinct.values()];
+  return [...listFailureErrors(state, node, reading.canRejoin), ...distinct.values()];
 }
 
 function listEarlierFailures({ state }: ResourceReading, id: string): readonly ClusterProblem[] {

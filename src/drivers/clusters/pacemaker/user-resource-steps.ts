@@ -21,6 +21,7 @@ import {
   waitForIdleChange,
   planResourceRetry,
 } from './crm-mon.ts';
+import { rejoinAdvice } from './resource-problems.ts';
 import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from './fenced-guests.ts';
 import { createResourceDiagnoser } from './failed-starts.ts';
 import { describeUnverifiedResult } from './resource-file-source.ts';
@@ -196,7 +197,9 @@ export function ensureUserResourcesApplied(file: ResourceFileContext): Task {
  */
 export function waitForUserResources(file: ResourceFileContext): Task {
   // A resource may use its full timeout. If it fails again, the failure is treated as permanent.
-  const hint = 'fix the errors shown; if a resource should not run on a guest, add a -INFINITY location constraint';
+  const hint = file.lab.cluster.rejoin?.length
+    ? `fix the errors shown; ${rejoinAdvice}`
+    : 'fix the errors shown; if a resource should not run on a guest, add a -INFINITY location constraint';
   const waitPolicy = { ...createWaitPolicy(file), hint, mustKeepRunning: true };
   return task({ title: 'Wait for your resources to start', waitPolicy, isResourceFailure: true }, async (readers) => {
     const live = await getRespondingNodeOrThrow(readers, file.lab);
