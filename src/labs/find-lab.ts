@@ -86,7 +86,9 @@ export function findLab(selection: LabSelector, entries = readLabRegistry(select
   if (file !== undefined) return selectByFile(file, selection, entries);
   const chosen = entry ? selectByEntry(entry, selection) : findUnregisteredLab(selection.name, selection, entries);
   if (chosen) return chosen;
-  if (selection.mayBeNew) return selectByFile(findNearestLabFile(), selection, entries);
+  // The registry does not list simulated labs.
+  const isSimulated = parseHostLocation(selection.host, '--host').is === 'simulated';
+  if (selection.mayBeNew || isSimulated) return selectByFile(findNearestLabFile(), selection, entries);
   const names = [...new Set(filterByHost(selection, entries).map(({ name }) => name))].join(', ') || 'none';
   const available = `available labs${selection.host === undefined ? '' : ` on ${selection.host}`}: ${names}`;
   const message = `unknown lab "${selection.name}"; ${available}`;

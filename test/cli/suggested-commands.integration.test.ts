@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
 import { createTempDirectory } from './process.ts';
 
@@ -8,27 +8,48 @@ import { createTempDirectory } from './process.ts';
 
 const labFile = 'name: mine\nhypervisor: xen\n';
 
-describe.each([
+describe.each<{ options: string; variables?: NodeJS.ProcessEnv; nearest?: string }>([
   { options: '--cookbook' },
   { options: '--cookbook --host simulated:world' },
   { options: '--host simulated:world' },
   { options: '--file mine.yaml --host simulated:world' },
-])('in a stopped lab that is selected with $options', ({ options }) => {
-  test('every command suggests a lab up that starts that lab', async () => {
-    const cwd = createTempDirectory();
+  { options: '--name other --host simulated:world' },
+  { options: '--file mine.yaml --name other --host simulated:world' },
+  { options: '--name other --host simulated:world', nearest: labFile },
+  { options: '--host simulated:world', nearest: labFile },
+  { options: '', variables: { LAB_FILE: 'mine.yaml', LAB_NAME: 'other', LAB_HOST: 'simulated:world' } },
+])('in a lab that is selected with "$options" $variables $nearest', ({ options, variables, nearest }) => {
+  let cwd: string;
+  const run = (line: string) => runLab(line.trim().split(/ +/), { cwd, ...variables });
+
+  beforeEach(async () => {
+    cwd = createTempDirectory();
     writeFileSync(join(cwd, 'mine.yaml'), labFile);
-    const run = (line: string) => runLab(line.split(' '), { cwd });
+    if (nearest) writeFileSync(join(cwd, 'lab.yaml'), nearest);
     expect(await run(`up ${options}`)).toMatchObject({ code: 0 });
-    expect(await run(`down ${options}`)).toMatchObject({ code: 0 });
+  });
 
-    const suggestions = new Set<string | undefined>();
+  test('once it is stopped, every command suggests a lab up that starts that lab', async () => {
     for (const command of ['status %', 'ssh % molly -- true', 'fence-test %', 'fence-test % --real molly --yes']) {
-      const { stdout, stderr } = await run(command.replace('%', options));
-      suggestions.add(/run: lab (up.*)/.exec(stdout + stderr)?.[1]);
-    }
+      expect(await run(`down ${options}`)).toMatchObject({ code: 0 });
 
-    expect([...suggestions]).toEqual([`up ${options}`]);
-    expect(await run(`up ${options}`)).toMatchObject({ code: 0 });
+      const { stdout, stderr } = await run(command.replace('%', options));
+      const [, suggestion = 'a suggestion'] = /run: lab (up.*)/.exec(stdout + stderr) ?? [];
+
+      // Check this first, or a wrong suggestion would build real VMs.
+      if (options !== '') expect(suggestion).toBe(`up ${options}`);
+      expect(await run(suggestion)).toMatchObject({ code: 0 });
+      expect((await run(`status ${options}`)).stdout).toMatch(/molly .* online/);
+    }
+  });
+
+  test('lab status fails only once it is destroyed', async () => {
+    await run(`down ${options}`);
+    expect(await run(`status ${options}`)).toMatchObject({ code: 0 });
+
+    expect(await run(`destroy --yes ${options}`)).toMatchObject({ code: 0 });
+
+    expect(await run(`status ${options}`)).toMatchObject({ code: 1 });
   });
 });
 
