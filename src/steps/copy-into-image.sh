@@ -96,7 +96,12 @@ finish_copy() {
 replay_journal
 
 # If the guest has run since the interruption, its files are newer than these.
-if [ -d "$unfinished/files" ] && [ "$(cat "$unfinished/mount-time")" = "$(read_superblock 'Last mount time')" ]; then
+mount_time=$(read_superblock 'Last mount time')
+if [ -d "$unfinished/files" ] && [ -z "$mount_time" ]; then
+  echo "cannot read the superblock, so the files in $unfinished are kept for the next run" >&2
+  exit 4
+fi
+if [ -d "$unfinished/files" ] && [ "$(cat "$unfinished/mount-time")" = "$mount_time" ]; then
   run_e2fsck -y
   finish_copy < /dev/null
 fi

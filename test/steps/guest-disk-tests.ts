@@ -6,6 +6,8 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { applyChange } from '../../src/engine/apply.ts';
 import { readRootFilesystemOffset } from '../../src/facts/image-root.ts';
 import type { Host } from '../../src/model/host.ts';
+import { sh } from '../../src/model/sh.ts';
+import copyIntoImage from '../../src/steps/copy-into-image.sh';
 import { ensureFilesOnGuestDisk, createImageGuestDisk } from '../../src/steps/guest-disk.ts';
 import type { GuestFileSpec } from '../../src/steps/guest-files.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
@@ -245,6 +247,17 @@ export function defineGuestDiskTests(host: Host): void {
       await write(image, files);
 
       expect(await read(filesystem, '/etc/hosts')).toBe(edit);
+    });
+
+    test('a killed write keeps its files for as long as the superblock cannot be read', async () => {
+      const { image, filesystem } = install({ ...untidiestDisk, hasDirtyJournal: false });
+      expect(await catchError(applyStep(image, files, withKillAtWrite(host, image, 12)))).toBeDefined();
+
+      const result = await host.run(sh(copyIntoImage, `${image}?offset=512`, join(directory, 'staging')));
+
+      expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining('kept for the next run') as string });
+      await write(image, files);
+      await expectWritten(filesystem);
     });
 
     test('a full disk is an error, and keeps its old files', async () => {
