@@ -163,14 +163,16 @@ test.for([
   },
 );
 
-test('lab doctor and lab fence-test detect a device mapped to a nonexistent domain', async () => {
+test('lab up, doctor and fence-test detect a device mapped to a nonexistent domain', async () => {
   const device = primitive('xvm', 'class="stonith" type="fence_xvm"', {
     parameters: 'pcmk_host_map=molly:molly-vm;frederick:frederick-vm',
   });
   lab.write(buildPacemakerLab({ resources: device + address() }));
   const expectedFailure = { exitCode: 1, all: expect.stringMatching(/xvm\s+maps\s+molly\s+to\s+molly-vm/) as string };
-  await lab.mustRun('up', '--yes');
 
+  const up = await lab.run('up', '--yes');
+  expect(up).toMatchObject(expectedFailure);
+  expect(up.all.match(/to correct pcmk_host_map/g)).toHaveLength(1);
   const doctor = await lab.run('doctor');
   expect(doctor).toMatchObject(expectedFailure);
   expect(await lab.run('fence-test')).toMatchObject(expectedFailure);

@@ -35,9 +35,10 @@ function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: strin
     : `but the only guests are ${joinWithAnd(names)}`;
   const map = entries.flatMap(([name = '']) => (name === '' ? [] : `${name}:${name}`)).join(';');
   const message = `${id} maps ${node} to ${target}, ${consequence}`;
-  return targetOption
-    ? createWrongOptionCause(message, node, id, targetOption)
-    : createWrongOptionCause(message, node, id, 'pcmk_host_map', map);
+  if (targetOption) return createWrongOptionCause(message, node, id, targetOption);
+  // One command corrects the map for all nodes, so they share their fix.
+  const where = lab.guests.find(({ cluster }) => cluster)?.name ?? node;
+  return createWrongOptionCause(message, where, id, 'pcmk_host_map', map);
 }
 
 /** Checks the options that distinguish the target guest's BMC from the other BMCs. */
