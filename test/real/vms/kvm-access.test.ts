@@ -1,43 +1,19 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { quoteArgv } from '../../../src/util/quote.ts';
-import { ensureImages } from '../images.ts';
-import { bootMachine } from '../machine.ts';
-import bootSvmVm from './boot-svm-vm.sh';
+import { beforeAll, expect, test } from 'vitest';
+import { expectSuccess, useDebianVm } from './debian-vm.ts';
 
 /*
  * An ordinary user's access to /dev/kvm must survive the systemd scope, the user namespace and libvirt.
  * The tests start a diskless domain and no guest, because nested kernels hang under stock QEMU's SVM emulation.
  */
 
-const vmPackages = 'linux-image-amd64 tiny-initramfs udev dbus-user-session apparmor openssh-server qemu-system-x86';
-const labPackages = 'mmdebstrap e2fsprogs slirp4netns iproute2 procps netbase uidmap';
 const probeDomain =
   '<domain type="kvm"><name>probe</name><memory unit="MiB">64</memory><cpu mode="host-passthrough"/>' +
   '<os><type arch="x86_64" machine="pc">hvm</type></os></domain>';
 const startProbe = `echo '${probeDomain}' | lab sandbox ssh -- 'cat > probe.xml && virsh create probe.xml'`;
 
-let machine: Awaited<ReturnType<typeof bootMachine>>;
+const runAs = useDebianVm('machines');
 
-/** Runs a script in the VM. Each call is a new login, through PAM and logind. */
-const runAs = (user: 'root' | 'ada', script: string) => machine.root(quoteArgv(['ssh', `${user}@vm`, script]));
-
-/** Returns a command's output, and fails the test unless it exits with 0. */
-async function expectSuccess(command: ReturnType<typeof runAs>): Promise<string> {
-  const { exitCode, all } = await command;
-  expect(exitCode, all.slice(-4000)).toBe(0);
-  return all;
-}
-
-beforeAll(async () => {
-  machine = await bootMachine('trixie');
-  const install = 'DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends';
-  await expectSuccess(machine.root(`apt-get update && ${install} ${vmPackages} ${labPackages}`));
-  await machine.giveImages(await ensureImages('machines'));
-  await expectSuccess(machine.root(bootSvmVm));
-  await expectSuccess(runAs('ada', `echo '{guests: [molly], cluster: {stack: none}}' > lab.yaml`));
-});
-// eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
-afterAll(() => machine?.end());
+beforeAll(() => expectSuccess(runAs('ada', `echo '{guests: [molly], cluster: {stack: none}}' > lab.yaml`)));
 
 const joinKvmGroup = 'sudo usermod -aG kvm ada';
 

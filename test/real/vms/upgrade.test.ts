@@ -6,20 +6,29 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Status } from '../../../src/index.ts';
 import { createProject } from '../project.ts';
 
-/* Labs and snapshots are stable interfaces (docs/reference/stability.md), so this build must accept those of 2.0.0. */
+/* Labs and snapshots are stable interfaces (docs/reference/stability.md), so this build must accept older ones. */
 
-const releaseCommit = '3f07b55b';
-const clone = mkdtempSync(join(tmpdir(), 'labtest-'));
+const releases = [
+  { version: '2.0.0', commit: '3f07b55b' },
+  { version: '2.1.0', commit: 'b403f288' },
+];
+const clones = mkdtempSync(join(tmpdir(), 'labtest-'));
 
 beforeAll(async () => {
-  await execa`git clone --quiet . ${clone}`;
-  await execa({ cwd: clone })`git checkout --quiet ${releaseCommit}`;
-  await execa({ cwd: clone })`npm ci`;
+  for (const { version, commit } of releases) {
+    const cwd = join(clones, version);
+    await execa`git clone --quiet . ${cwd}`;
+    await execa({ cwd })`git checkout --quiet ${commit}`;
+    await execa({ cwd })`npm ci`;
+  }
 });
-afterAll(() => rmSync(clone, { recursive: true }));
+afterAll(() => rmSync(clones, { recursive: true }));
+
+const labs = releases.flatMap(({ version }) => ['container', 'kvm'].map((hypervisor) => ({ version, hypervisor })));
 
 // Each test continues from the state that the previous one left.
-describe.each(['container', 'kvm'])('a running %s lab that version 2.0.0 built', (hypervisor) => {
+describe.for(labs)('a running $hypervisor lab that version $version built', ({ version, hypervisor }) => {
+  const clone = join(clones, version);
   const { directory, path, lab, inGuest, changedByUp } = createProject();
   const env = { CI: 'true', XDG_STATE_HOME: path('state') };
   const oldLab = (...args: readonly string[]) => execa(join(clone, 'lab'), args, { cwd: directory, env, input: '' });
@@ -58,7 +67,7 @@ describe.each(['container', 'kvm'])('a running %s lab that version 2.0.0 built',
     expect(output).toMatch(/^ +passed +.*meta-data[^]*^ +passed +fails over when \w+ loses power/m);
   });
 
-  test('is restored from a snapshot that 2.0.0 saved, and fencing then works', async () => {
+  test('is restored from a snapshot that the older version saved, and fencing then works', async () => {
     await lab('snapshot', 'restore', 'old', '--yes');
 
     expect(await inGuest('molly', 'cat /root/version')).toBe('saved');
