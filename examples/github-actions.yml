@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # Build this tarball with `npm pack` in a clone of lab, and commit it to your repository.
-      - run: npm install --global ./cluster-lab-2.1.0.tgz
+      - run: npm install --global ./cluster-lab-2.2.0.tgz
       # The images take minutes to build. Bump the number in the cache keys to pick up Debian updates.
       - uses: actions/cache/restore@v4
         id: images
