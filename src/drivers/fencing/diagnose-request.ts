@@ -177,7 +177,8 @@ export const requestDeniedCause = (daemon: FenceDaemonInfo, { name }: Guest): Ca
 
 const hashMismatchCause = (message: string): Cause => ({ name: 'hash-differs', message, fix: reconfigureDaemonFix });
 
-const noResponseCause: Cause = {
+/** The guest received something other than the response to its request, or nothing, for no known reason. */
+export const noResponseCause: Cause = {
   name: 'no-answer',
   message: 'fencing failed: the guest did not receive a valid response from the fence daemon',
   fix: { message: 'see what the guest sent and what the host received', command: 'lab fence-test' },

@@ -3,7 +3,7 @@ import type { Lab, LabOnHost } from '../../config/lab.ts';
 import { createRerunChaptersFix } from '../../doctor/checks/check.ts';
 import type { HostReader } from '../../model/host.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
-import { type FenceDaemonInfo, requestDeniedCause, isFenceRequestDenied } from './diagnose-request.ts';
+import { type FenceDaemonInfo, noResponseCause, requestDeniedCause, isFenceRequestDenied } from './diagnose-request.ts';
 import { fenceXvmArgv, buildFenceXvmRequest, runFenceXvm, fenceXvmDescription, fenceXvmAgent } from './fence-xvm.ts';
 import { applyFenceAgentOverrides, type FencingDriver, type FenceGuestPair } from './fencing-driver.ts';
 import { runNullFenceTest, verifyFencePath, formatCommandTranscript } from './null-test.ts';
@@ -24,14 +24,12 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
   const test: FencingDriver['test'] = async (lab, on, pair, nullRequest) => {
     const { from, at } = pair;
     const hosts = lab.hosts.map(({ name }) => on(name));
-    const nullResult = await runNullFenceTest(
-      daemon,
-      lab,
-      on,
-      pair,
-      nullRequest,
-      await followFenceDaemonLog(daemon, hosts, lab),
-    );
+    const sendNullRequest = async () =>
+      runNullFenceTest(daemon, lab, on, pair, nullRequest, await followFenceDaemonLog(daemon, hosts, lab));
+    let nullResult = await sendNullRequest();
+    // A daemon that was busy fencing a guest answers the requests that have timed out meanwhile. It connects to
+    // whichever fence_xvm is listening, which takes that response for its own.
+    if (nullResult.cause === noResponseCause) nullResult = await sendNullRequest();
     if (nullResult.cause) return nullResult;
     const status = await runFenceXvm(on(from.name), buildFenceXvmRequest(lab, at, 'status'));
     const { code, stdout: output } = status;
