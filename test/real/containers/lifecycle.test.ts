@@ -7,7 +7,7 @@ import { createProject } from '../project.ts';
 import { runScriptTrimmed } from '../shell.ts';
 
 /*
- * The tests share one lab: examples/quorum-device, plus a local package and two setup commands.
+ * The tests share one lab: examples/quorum-device, plus a local package, a file and two setup commands.
  * Each test leaves the lab healthy.
  */
 
@@ -15,7 +15,10 @@ const conf = '/etc/corosync/corosync.conf';
 const network = '/etc/systemd/network/10-cluster-lab.network';
 const userHostsEntry = '192.168.77.50 intranet';
 const commands = [`echo ${userHostsEntry} >> /etc/hosts`, 'pidof corosync > /root/corosync-at-setup || true'];
-const extraSetup = `setup: { packages: [foo.deb], run: ${JSON.stringify(commands)} }\n`;
+/** The directory belongs to a service's own user, as /etc/kea does. */
+const serviceFile = '/var/cache/apt/archives/partial/device.conf';
+const setup = { packages: ['foo.deb'], files: [{ from: 'device.conf', to: serviceFile }], run: commands };
+const extraSetup = `setup: ${JSON.stringify(setup)}\n`;
 
 describe('the lifecycle of a lab', () => {
   const directory = join(parent, 'one-life');
@@ -64,6 +67,10 @@ describe('the lifecycle of a lab', () => {
 
   it('each guest has the local package', async () => {
     expect(await inGuest('judge', 'dpkg-query --show foo')).toBe('foo\t2.0');
+  });
+
+  it("a file is copied into a service's directory, which keeps its owner", async () => {
+    expect(await inGuest('judge', `stat -c %U $(dirname ${serviceFile}) ${serviceFile}`)).toBe('_apt\nroot');
   });
 
   it('the output contains no keys', async () => {

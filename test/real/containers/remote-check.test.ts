@@ -102,12 +102,13 @@ describe('the web template, whose client connects from this machine', () => {
 test('a regular user’s test reaches a remote lab, and still runs as that user', async () => {
   // As on Debian 13, ssh's system configuration includes a file that belongs to root.
   await server.machine.root('echo "# empty" > /etc/ssh/ssh_config.d/empty.conf');
+  await server.machine.root('apt-get install --yes --no-install-recommends mmdebstrap');
 
   const { all, exitCode } = await server.machine.ada(`set -e
 ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cat .ssh/id_ed25519.pub >> .ssh/authorized_keys
 ssh-keyscan localhost > .ssh/known_hosts
 mkdir own && cd own
-echo '{ name: own, hypervisor: container, guests: 3, cluster: { stack: none }, host: "ssh://ada@localhost" }' > lab.yaml
+echo '{ name: own, hypervisor: container, guests: 3, host: "ssh://ada@localhost" }' > lab.yaml
 cat > network.sh << 'END'
 ${networkTest}[ "$(id -un)" = ada ] && [ -e "$(pwd -P)/lab.yaml" ]
 END
