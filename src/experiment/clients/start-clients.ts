@@ -88,7 +88,7 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
   const { operations } = requests;
   const history = { operations, began: Date.now(), maxDowntimeMs };
   await requests.initialize();
-  const stop = sendUntilStopped(requests);
+  const { stop, hasFailed } = sendUntilStopped(requests);
 
   /** @param first - the index of the first operation to include */
   const createSource = (first: number, stopSource: () => Promise<void>): RequestSource => {
@@ -99,8 +99,11 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
     return {
       async measure(isEnough, isFinal) {
         requests.isMeasuring = true;
-        await waitForRequests(() => isEnough(toRequests(requests.listWithOverdue())), maxDowntimeMs, signal);
+        const isDone = () => hasFailed() || isEnough(toRequests(requests.listWithOverdue()));
+        await waitForRequests(isDone, maxDowntimeMs, signal);
         requests.isMeasuring = false;
+        // Without requests, there is nothing to judge.
+        if (hasFailed()) await stop();
         if (isFinal) await stopSource();
         await requests.readUntilAnswered(maxDowntimeMs);
         return toRequests(operations);
@@ -122,9 +125,9 @@ function listSurvivingWrites(operations: readonly ClientOperation[]): readonly n
 
 /**
  * Sends requests in the background.
- * @returns a function that stops the requests. It throws any error that ended them early, other than Ctrl-C
+ * @returns `stop`, which throws any error that ended the requests early, other than Ctrl-C, and `hasFailed`
  */
-function sendUntilStopped(requests: RequestRecorder): () => Promise<void> {
+function sendUntilStopped(requests: RequestRecorder) {
   const stopping = new AbortController();
   const sent = new Set<Promise<unknown>>();
   let failure: Error | undefined;
@@ -145,12 +148,13 @@ function sendUntilStopped(requests: RequestRecorder): () => Promise<void> {
     await Promise.all(sent);
   }
   const ended = sendRequests();
-  return async () => {
+  async function stop(): Promise<void> {
     if (stopping.signal.aborted) return;
     stopping.abort();
     await ended;
     if (failure && !(failure instanceof InterruptedError)) throw failure;
-  };
+  }
+  return { stop, hasFailed: () => failure !== undefined };
 }
 
 /** Sends and records the requests of all clients. */

@@ -157,6 +157,17 @@ test('a recovery is noticed while all clients are stuck in earlier requests', as
   expect(clients.history.operations.filter(({ error }) => error === 'timed out')).toHaveLength(4);
 });
 
+test('a measurement ends with the error that keeps the clients from sending requests', async () => {
+  let isBroken = false;
+  const sendRequest = () =>
+    isBroken ? Promise.reject(new Error('lost the tunnel')) : Promise.resolve({ answered: true, message: '' });
+  const clients = await start(sendRequest, readOnly);
+
+  isBroken = true;
+
+  await expect(clients.fromNow().measure(() => false, false)).rejects.toThrow('lost the tunnel');
+});
+
 test('clients do not start if the service is failing before any fault', async () => {
   const sendRequest = async () => ({ answered: false, message: 'Connection refused' });
   await expect(start(sendRequest)).rejects.toThrow(
