@@ -22,10 +22,11 @@ export const command = createLabCliCommand('\nExits with 1 if the lab does not e
 const isAbsent = ({ dom0, guests }: Status, { machine }: Lab) =>
   machine ? dom0 === 'absent' : guests.every(({ domain }) => domain === 'absent');
 
-/** Gives the verdict and suggests a command for each problem, unless a fault or another run accounts for them. */
+/** Gives the verdict. Suggests a command for each problem, unless a fault or another run accounts for them. */
 function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
   const { guests, problems = [], faults, activeRun, unfinished, restoring, saving } = status;
-  if (faults || activeRun || unfinished || restoring || saving) return [];
+  const verdict = status.healthy === false ? ['the cluster is not healthy'] : [];
+  if (faults || activeRun || unfinished || restoring || saving) return verdict;
   const offline = guests.filter(({ node }) => node === 'offline').map(({ name }) => name);
   // The other problems may only be consequences of a missing node.
   if (offline.length > 0 && isClusterManaged(lab))
@@ -33,7 +34,7 @@ function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions
       localizeCommands(`to bring ${joinWithAnd(offline)} online, run: ${appendLabSelectionFlags('lab up', selection)}`),
     ];
   const fixes = [...new Set(problems.flatMap(({ fix }) => fix ?? []))].map(localizeCommands);
-  return status.healthy === false ? ['the cluster is not healthy', ...fixes] : fixes;
+  return [...verdict, ...fixes];
 }
 
 function formatSharedFilesystem({ sharedFilesystem, guests }: Status): readonly string[] {
