@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { parse } from 'yaml';
 import { createProject } from '../project.ts';
 
 /* `cluster.bootstrap` and `setup.run` through kills, reboots and edits. test/steps/bootstrap.test.ts has the edits. */
@@ -103,26 +102,31 @@ test('lab up waits for a reboot in setup.run, and then continues', async () => {
 });
 
 describe.for(['SIGKILL', 'SIGTERM'] as const)('the postgresql template, after %s', (signal) => {
-  const { cluster } = parse(readFileSync('examples/postgresql/lab.yaml', 'utf8')) as {
-    cluster: { bootstrap: string[] };
-  };
   const project = createProject();
   afterAll(() => project.lab('destroy', '--yes'));
 
   test('in each of its bootstrap commands, becomes healthy with only the commands that lab prints', async () => {
     await project.lab('init', '--template', 'postgresql');
-    const readRecord = () => project.inGuest('db1', 'cat /var/lib/cluster-lab/bootstrap').catch(() => '');
-    const countSuccesses = (record: string) => record.match(/^[0-9a-f]{64}$/gm)?.length ?? 0;
+    // Each command starts a server, which is the untidiest point to stop at. Hold it there until lab has exited.
+    const gates: string[] = [];
+    const source = readFileSync(project.path('lab.yaml'), 'utf8').replace(
+      /^( +).*bootstrap\.log.*\n/gm,
+      (line, indent) => {
+        const gate = `/tmp/gate-${gates.length}`;
+        gates.push(gate);
+        return `${line}${String(indent)}touch ${gate}.reached; until [ -e ${gate}.open ]; do sleep 0.1; done\n`;
+      },
+    );
+    project.write('lab.yaml', source);
+    expect(gates).toHaveLength(2);
 
-    for (const position of cluster.bootstrap.keys()) {
+    for (const gate of gates) {
       const running = project.start('up');
-      const isInCommand = async () => {
-        const record = await readRecord();
-        return /^started \w+$(?![^])/m.test(record) && countSuccesses(record) === position;
-      };
-      await expect.poll(isInCommand, pollOptions).toBe(true);
-      running.kill(signal);
-      await running;
+      const isOver = () => project.inGuest('db1', `ls ${gate}.reached`).then(Boolean, () => running.exitCode !== null);
+      await expect.poll(isOver, pollOptions).toBe(true);
+      const wasRunning = running.kill(signal);
+      expect(wasRunning, (await running).all).toBe(true);
+      await project.inGuest('db1', `touch ${gate}.open`);
     }
     const resumed = await project.start('up');
     const { exitCode, all } =
