@@ -44,6 +44,10 @@ test.for<[string, Violation]>([
     '1 acknowledged write temporarily missing from reads (10 acknowledged in total)',
     buildViolation('lost-writes', { count: 0, staleCount: 1 }),
   ],
+  [
+    '3 acknowledged writes lost, and 2 more temporarily missing (10 acknowledged in total)',
+    buildViolation('lost-writes', { staleCount: 2 }),
+  ],
   ['2 writes stored more than once', buildViolation('duplicate-writes')],
   ['the read client keeps failing', buildViolation('read-failed')],
   ['the read client keeps failing after failover to b', buildViolation('read-failed', { movedTo: 'b' })],

@@ -55,7 +55,7 @@ function explainUnsteadiness({ gaps, to, stream }: ExplainedOutage, startMs = 0)
   const from = Math.max(gaps[0]?.to ?? to, to - startMs);
   if (to - from <= startMs / 2) return undefined;
   const { failed, requests } = countOutageRequests(stream, { from, to });
-  return `${failed} of ${requests} requests still failed after the first response`;
+  return failed === 0 ? undefined : `${failed} of ${requests} requests still failed after the first response`;
 }
 
 /** Describes the phases of a scenario's longest outage, and the setting behind the longest phase. */

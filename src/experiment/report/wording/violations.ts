@@ -15,7 +15,8 @@ const describePlacement = ({ resource, state, nodes }: Placement, verb = 'is') =
 
 function describeLostWrites({ count, staleCount, acknowledged }: Violation<'lost-writes'>): string {
   const total = `(${acknowledged} acknowledged in total)`;
-  if (count > 0) return `${pluralize(count, 'acknowledged write')} lost ${total}`;
+  const stale = staleCount > 0 ? `, and ${staleCount} more temporarily missing` : '';
+  if (count > 0) return `${pluralize(count, 'acknowledged write')} lost${stale} ${total}`;
   return `${pluralize(staleCount, 'acknowledged write')} temporarily missing from reads ${total}`;
 }
 
