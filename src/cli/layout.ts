@@ -18,10 +18,11 @@ export function wrapToTerminal(prefix: string, text: string, margin = 0): string
 const commandIntroduction = /\b(?:run|rerun|running|resume|use|try|add|with|in lab\.yaml)\b[^:]{0,30}: /;
 
 /**
- * Wraps the long lines of an error between words, if stderr is a terminal. A command is never broken, so that it can
- * be pasted. Nor is a line that is indented by four or more spaces: a command, YAML or a program's output.
+ * Wraps the long lines of an error or notice between words, if the stream is a terminal. A command is never broken,
+ * so that it can be pasted. Nor is a line that is indented by four or more spaces: a command, YAML or a program's
+ * output.
  */
-export function wrapError(
+export function wrapMessage(
   text: string,
   { isTTY, columns }: Pick<NodeJS.WriteStream, 'isTTY' | 'columns'> = process.stderr,
 ): string {
@@ -39,3 +40,7 @@ export function wrapError(
   }
   return text.split('\n').map(wrapLine).join('\n');
 }
+
+/** Prints an error or notice to stderr, after `lab:`. */
+export const printMessage = (text: string, stream: NodeJS.WriteStream = process.stderr): void =>
+  void stream.write(wrapMessage(`lab: ${text}\n`, stream));

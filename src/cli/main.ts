@@ -153,8 +153,8 @@ export async function main(argv: readonly string[]): Promise<void> {
 
 async function printError(error: LabError): Promise<void> {
   // Imported lazily, because most commands do not need the wrapping library.
-  const { wrapError } = await import('./layout.ts');
-  process.stderr.write(wrapError(`lab: ${error.explain(localizeCommands)}\n`));
+  const { printMessage } = await import('./layout.ts');
+  printMessage(error.explain(localizeCommands));
 }
 
 function hasWorkingDirectory(): boolean {

@@ -12,6 +12,7 @@ import type { LabContext } from '../context/context.ts';
 import { addSignalHandler } from './exit.ts';
 import { readProgressLine } from './progress-line.ts';
 import { sh } from '../model/sh.ts';
+import { printMessage } from './layout.ts';
 
 /**
  * Builds the argv for the words after `--` in `lab ssh molly -- ls`. With no words, it starts a login shell. As
@@ -97,7 +98,7 @@ export async function warnIfGuestUnresponsive({ hosts, lab }: LabContext, guest:
   };
   // Ignore probe failures; ssh reports its own error.
   const message = await findProblem().catch(() => undefined);
-  if (message !== undefined) process.stderr.write(`lab: ${guest.name} ${message}\n`);
+  if (message !== undefined) printMessage(`${guest.name} ${message}`);
 }
 
 /**

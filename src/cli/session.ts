@@ -1,6 +1,7 @@
 import type { RunStartedEvent, Session, SessionEvent } from '../context/session.ts';
 import { labProgramArgv, localizeCommands } from './localize-commands.ts';
 import { InterruptHandler } from './interrupt-handler.ts';
+import { printMessage } from './layout.ts';
 import { createCommandObserver } from './observer.ts';
 import type { CommonCliOptions } from './options.ts';
 import { promptForConfirmation, printQuestionDetails } from './prompts.ts';
@@ -64,7 +65,7 @@ export function createTerminalSession(
   const { json = false, debug = false } = flags;
   /** The run currently being displayed. */
   let run: DisplayedRun | undefined;
-  const note = (message: string) => (run ? run.reporter.note(message) : void process.stderr.write(`lab: ${message}\n`));
+  const note = (message: string) => (run ? run.reporter.note(message) : printMessage(message));
   const interruptions = new InterruptHandler({
     notify: note,
     isInRun: () => run !== undefined,

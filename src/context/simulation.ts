@@ -8,5 +8,9 @@ import type { LabContext } from './context.ts';
  */
 export function assertNotSimulated({ isSimulated }: LabContext, command: string, limitation: string): void {
   if (isSimulated)
-    throw invalidInput(command, `a simulated host ${limitation}`, 'to create a lab with real guests, run: lab up');
+    throw invalidInput(
+      command,
+      `a simulated host ${limitation}`,
+      'to create a lab with real guests, run: lab up --host sandbox',
+    );
 }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { wrapError } from '../../src/cli/layout.ts';
+import { wrapMessage } from '../../src/cli/layout.ts';
 
 const terminal = { isTTY: true, columns: 40 };
 const longCommand = "lab ssh molly -- 'echo complete > /var/lib/cluster-lab/bootstrap'";
 
 test('an error wraps between words', () => {
-  expect(wrapError('lab: the cluster failed to start, so no scenarios were run', terminal)).toBe(
+  expect(wrapMessage('lab: the cluster failed to start, so no scenarios were run', terminal)).toBe(
     'lab: the cluster failed to start, so\n  no scenarios were run',
   );
 });
@@ -13,17 +13,19 @@ test('an error wraps between words', () => {
 test.each(['run', 'run this on dom0', 'use', 'put this line in lab.yaml'])(
   'what follows "%s:" stays in one piece, on a line of its own if necessary',
   (words) => {
-    expect(wrapError(`  to skip, ${words}: ${longCommand}`, terminal)).toBe(`  to skip, ${words}:\n    ${longCommand}`);
+    expect(wrapMessage(`  to skip, ${words}: ${longCommand}`, terminal)).toBe(
+      `  to skip, ${words}:\n    ${longCommand}`,
+    );
   },
 );
 
 test('a short command stays after its introduction', () => {
-  expect(wrapError('  to apply the steps that are still missing, run: lab up', terminal)).toBe(
+  expect(wrapMessage('  to apply the steps that are still missing, run: lab up', terminal)).toBe(
     '  to apply the steps that are still\n  missing, run: lab up',
   );
 });
 
 test('indented lines and piped output are not wrapped', () => {
-  expect(wrapError(`    ${longCommand}`, terminal)).toBe(`    ${longCommand}`);
-  expect(wrapError(longCommand, { ...terminal, isTTY: false })).toBe(longCommand);
+  expect(wrapMessage(`    ${longCommand}`, terminal)).toBe(`    ${longCommand}`);
+  expect(wrapMessage(longCommand, { ...terminal, isTTY: false })).toBe(longCommand);
 });

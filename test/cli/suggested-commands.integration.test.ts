@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
 import { createTempDirectory } from './process.ts';
+import { runOnTerminal } from './run-on-terminal.ts';
 
 /* Without its options, a suggested `lab up` would build the default lab, which has two real VMs. */
 
@@ -51,6 +52,24 @@ describe.each<{ options: string; variables?: NodeJS.ProcessEnv; nearest?: string
 
     expect(await run(`status ${options}`)).toMatchObject({ code: 1 });
   });
+});
+
+test('on a terminal, the command that is suggested instead of a simulated guest’s shell works', async () => {
+  const cwd = createTempDirectory();
+  await runLab(['up', '--cookbook'], { cwd });
+  const { stderr } = await runLab(['ssh', 'molly', '--cookbook'], { cwd });
+  const [, suggestion = ''] = /use: lab (.*)/.exec(stderr) ?? [];
+
+  const { code, screen } = await runOnTerminal(suggestion.split(' '), cwd);
+
+  expect(screen).toContain('127.0.0.1 localhost');
+  expect(code).toBe(0);
+});
+
+test('a command that needs real guests does not suggest the simulator again', async () => {
+  const { stderr } = await runLab(['logs', '--cookbook'], { cwd: createTempDirectory() });
+
+  expect(stderr).toMatch(/run: lab up --host sandbox$/m);
 });
 
 test('lab down succeeds for a lab that no longer exists', async () => {

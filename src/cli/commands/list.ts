@@ -9,6 +9,7 @@ import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, type CommonCliOptions, createServerOption, type ServerOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { formatTable } from '../../util/text.ts';
+import { printMessage } from '../layout.ts';
 
 export const command = new Command()
   .addHelpText(
@@ -31,7 +32,7 @@ Examples:
       ...new Set(labs.flatMap(({ why }) => why ?? [])),
       ...others.map((sandbox) => localizeCommands(formatSandboxAccessHint(sandbox))),
     ];
-    for (const note of notes) process.stderr.write(`lab: ${note}\n`);
+    for (const note of notes) printMessage(note);
   });
 
 function formatLabTable(labs: readonly ListedLab[]): readonly string[] {

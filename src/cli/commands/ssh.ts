@@ -47,10 +47,12 @@ export const command = addTtyOptions(createLabCliCommand(examples))
           `${first} is simulated and has no shell`,
           `to run a single command, use: ${appendLabSelectionFlags(`lab ssh ${first}`, options)} -- cat /etc/hosts`,
         );
+      // A simulated guest has no terminal.
+      const tty = options.tty ?? (context.isSimulated ? false : undefined);
       // With --all there is no guest argument, so `first` is the first word of the command.
       const exitCode = options.all
         ? runOnAllGuests(context, [first, ...words])
-        : runRemoteShell(context.hosts, first, words, options.tty);
+        : runRemoteShell(context.hosts, first, words, tty);
       // Probing the guests costs more than a short command, so do it only if ssh is slow or cannot log in (exit
       // code 255).
       const code = await Promise.race([exitCode, setTimeout(1000, undefined, { ref: false })]);

@@ -6,6 +6,7 @@ import { formatRunFailures, RunTracker, buildRunSummary } from './summary.ts';
 import { TerminalRunView } from './terminal-view.ts';
 import { createStyler } from './format.ts';
 import { maskSecretsInData } from '../../model/secrets.ts';
+import { printMessage } from '../layout.ts';
 
 interface ReporterOptions {
   readonly json: boolean;
@@ -65,7 +66,7 @@ export function createRunReporter(reporterOptions: ReporterOptions) {
     /** Shows a message unrelated to any event. Other code must not write to the terminal during a run. */
     note(message: string): void {
       if (view.note) view.note(message);
-      else stderr.write(`lab: ${message}\n`);
+      else printMessage(message, stderr);
     },
     /** Prints the summary. Resolves when all output is written. */
     async end(): Promise<void> {

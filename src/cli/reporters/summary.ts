@@ -1,7 +1,7 @@
 import type { EngineEvent, StepInfo, StepEvent } from '../../model/event.ts';
 import type { RunStartedEvent } from '../../context/session.ts';
 import { groupStepFailures, type FailureGroup } from '../../model/failures.ts';
-import { wrapError } from '../layout.ts';
+import { wrapMessage } from '../layout.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { pluralize, formatElapsed, indentLines, toPlainText } from '../../util/text.ts';
 import { formatChapterHeading, type RunOutlineEvent, type TextStyler, formatStepTitle } from './format.ts';
@@ -88,7 +88,9 @@ export function buildRunSummary(
   // Several guests may produce the same message.
   const messages = new Set(
     changes.flatMap((change) =>
-      'notice' in change && change.notice ? localizeCommands(toPlainText(change.notice)) : [],
+      'notice' in change && change.notice
+        ? wrapMessage(localizeCommands(toPlainText(change.notice)), process.stdout)
+        : [],
     ),
   );
   if (succeeded || history.outline.dryRun)
@@ -107,7 +109,9 @@ export function buildRunSummary(
 
 /** Formats each distinct failure with its hint. */
 export const formatRunFailures = (history: RunTracker, options: string, paint: TextStyler): readonly string[] =>
-  groupStepFailures(history.listByOutcome('failed'), options).map((reason) => wrapError(formatFailure(reason, paint)));
+  groupStepFailures(history.listByOutcome('failed'), options).map((reason) =>
+    wrapMessage(formatFailure(reason, paint)),
+  );
 
 function formatFailure({ steps: [step, ...others], failure, isConflictList }: FailureGroup, paint: TextStyler): string {
   const time = step.ms >= 100 ? `, after ${formatElapsed(step.ms)}` : '';
