@@ -3,8 +3,8 @@ import { listBlockCommands, readCodeBlocks } from './doc-blocks.ts';
 import { bootJourneyMachine, logIn } from './replay-journey.ts';
 
 /*
- * Types the documentation's commands as Ada, on a Debian 13 that has neither Node nor any image. It prints how long each
- * one takes.
+ * Types the documentation's commands as Ada, on a Debian 13 that has neither Node nor any image. Prints how long
+ * each one takes.
  */
 
 let machine: Awaited<ReturnType<typeof bootJourneyMachine>>;

@@ -6,7 +6,9 @@ import { createProject } from '../project.ts';
 test('Pacemaker’s cts-lab fences a node when the example’s README is followed', async () => {
   const { directory, lab, runLine } = createProject();
   cpSync('examples/cts-lab', directory, { recursive: true });
-  onTestFinished(async () => void (await lab('destroy', '--yes')));
+  onTestFinished(async () => {
+    await lab('destroy', '--yes');
+  });
   const commands = readCodeBlocks('examples/cts-lab/README.md').flatMap(listBlockCommands);
 
   const { exitCode, all } = await runLine(commands.join(' && '));

@@ -30,7 +30,7 @@ const perl = (script: string): Argv => ['env', 'PERL_BADLANG=0', 'perl', '-e', t
 
 /** Returns the command prefix that turns root in the tunnel's user namespace back into the user. Empty for root. */
 function getUserPrefix(): readonly string[] {
-  const [uid, gid] = [process.geteuid?.(), process.getegid?.()];
+  const [uid, gid] = [process.geteuid?.() ?? 0, process.getegid?.() ?? 0];
   return uid === 0 ? [] : ['unshare', `--map-user=${uid}`, `--map-group=${gid}`];
 }
 
