@@ -17,6 +17,7 @@ import type { RecordedRequests, ClientOperation } from '../../../src/experiment/
 import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 import { collectRequests } from '../../../src/experiment/run/measurement.ts';
 import { findLostWrites } from '../../../src/experiment/verdict/checkers/lost-writes.ts';
+import { summarizeHistory } from '../../../src/experiment/report/wording/findings.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 
 const readOnly = { programs: { read: 'read.sh' } };
@@ -50,6 +51,15 @@ test('the report marks lost and duplicate writes, long downtime and split-brain'
     { from: 5500, to: 5500, message: 'a and b were active at the same time' },
     { from: 1000, to: 1500, message: '2 writes lost, acknowledged by a' },
   ]);
+});
+
+test('a split-brain that also explains lost writes is mentioned once', () => {
+  const writes = ['a', 'b', 'a', 'b'].map((instance, n) => writeOperation(n + 1, n * 100, n * 100 + 10, instance));
+
+  const { message } = summarizeHistory(buildTestHistory([...writes, readOperation(1000, 2, 4)]));
+
+  expect(message).toContain('2 acknowledged writes lost');
+  expect(message.match(/at the same time/g)).toHaveLength(1);
 });
 
 test('clients write and read, producing a Jepsen-compatible history', async () => {

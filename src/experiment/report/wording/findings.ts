@@ -94,11 +94,13 @@ export function summarizeHistory(
       ? describeStarvation(measureScenario({ histories: [history] }))
       : undefined;
     const remarks = [finding.exemption ?? [], starvation ?? []].flat();
-    return [symptom, ...describeCauses(finding), ...describeContext(finding), ...remarks].join('; ');
+    return [symptom, ...describeCauses(finding), ...describeContext(finding), ...remarks];
   };
   const failures = findings.filter(({ severity }) => severity !== 'warning');
-  const warnings = [...new Set(findings.filter(({ severity }) => severity === 'warning').map(describe))];
+  const advisories = findings.filter(({ severity }) => severity === 'warning');
+  const warnings = [...new Set(advisories.map((finding) => describe(finding).join('; ')))];
   if (failures.length === 0) return { verdict: 'passed', message: '', warnings };
   const verdict = failures.some(({ severity }) => severity === 'failed') ? 'failed' : 'unknown';
-  return { verdict, message: failures.map(describe).join('; '), warnings };
+  // One finding's cause may be another's symptom.
+  return { verdict, message: [...new Set(failures.flatMap(describe))].join('; '), warnings };
 }
