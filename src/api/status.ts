@@ -5,7 +5,12 @@ import { withExistingLabContext } from '../context/existing-lab.ts';
 import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
 import { catchLabError, getFirstLine } from '../doctor/checks/check.ts';
 import { describeOomKills } from '../doctor/checks/memory.ts';
-import { isLabAbsent, createLabNotFoundError, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
+import {
+  isLabAbsent,
+  isUnprovisioned,
+  createLabNotFoundError,
+  notifyIfNeverProvisioned,
+} from '../context/lab-not-found.ts';
 import { type ActiveRun, readActiveRun } from '../context/run.ts';
 import { addLabSelectionFlags, emitNotice, type Session } from '../context/session.ts';
 import { isClusterManaged, applyClusterMembership } from '../drivers/manual-cluster.ts';
@@ -104,8 +109,16 @@ export interface Status {
  * Reads the lab's state without taking its lock.
  * @throws UnreachableError if no host responds, since the guests' state is then unknown
  */
-export const readLabStatus = (session: Session): Promise<{ readonly lab: Lab; readonly status: Status }> =>
-  withExistingLabContext(session, async (context) => ({ lab: context.lab, status: await collectStatus(context) }));
+export const readLabStatus = (
+  session: Session,
+): Promise<{ readonly lab: Lab; readonly status: Status; readonly exists: boolean }> =>
+  withExistingLabContext(session, async (context) => {
+    const status = await collectStatus(context);
+    // Guests that were created by hand also count as a lab.
+    const hasNoGuests = status.guests.every(({ domain }) => domain === 'absent');
+    const isAbsent = status.dom0 === 'absent' || (hasNoGuests && (await isUnprovisioned(context)));
+    return { lab: context.lab, status, exists: !isAbsent };
+  });
 
 async function collectStatus(context: LabContext): Promise<Status> {
   const { lab, hosts, journal, unreachableHosts } = context;

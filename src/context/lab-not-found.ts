@@ -92,17 +92,19 @@ export async function explainErrorIfLabAbsent(context: LookupContext, error: unk
   return error;
 }
 
+/** Whether a lab on user-provided hosts has no state there: it has never been provisioned, or has been destroyed. */
+export async function isUnprovisioned({ lab, hosts, sandbox }: LookupContext): Promise<boolean> {
+  const hasNoState = async () => !(await hosts.host(lab.firstHost.name).stat(getHostPaths(lab).state));
+  return !sandbox && (await readIfReachable(hasNoState)) === true;
+}
+
 /**
  * Notifies the user if this lab has never been provisioned on its user-provided hosts. Does so only if there are
  * other labs that might have been intended.
  */
 export async function notifyIfNeverProvisioned(context: LookupContext): Promise<void> {
-  const { session, lab, hosts, sandbox } = context;
-  if (sandbox || readLabRegistry(session.env).length === 0) return;
-  const isNew = await readIfReachable(
-    async () => !(await hosts.host(lab.firstHost.name).stat(getHostPaths(lab).state)),
-  );
-  if (isNew) emitNotice(session, (await createLabNotFoundError(context, false)).explain(String));
+  if (readLabRegistry(context.session.env).length > 0 && (await isUnprovisioned(context)))
+    emitNotice(context.session, (await createLabNotFoundError(context, false)).explain(String));
 }
 
 /** @throws LabError if the lab does not exist */

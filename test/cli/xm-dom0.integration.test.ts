@@ -82,7 +82,8 @@ test('the hint keeps --adopt, and other commands need no install method', async 
   const { run } = await createXmDom0();
 
   expect((await run('up --adopt all')).stderr).toContain('then run: lab up --adopt all --host simulated:dom0\n');
-  expect(await run('status')).toMatchObject({ code: 0 });
+  // The lab does not exist, which is no input error.
+  expect(await run('status')).toMatchObject({ code: 1, stdout: expect.stringMatching(/molly .* absent/) as string });
   expect(await run('destroy --name lolcats --yes')).toMatchObject({ code: 0 });
 });
 

@@ -13,14 +13,10 @@ import { formatTable, joinWithAnd } from '../../util/text.ts';
 export const command = createLabCliCommand('\nExits with 1 if the lab does not exist.')
   .addOption(createJsonOption())
   .action(async (options: CommonCliOptions) => {
-    const { status, lab } = await readLabStatus(createTerminalSession(options));
+    const { status, lab, exists } = await readLabStatus(createTerminalSession(options));
     process.stdout.write(options.json ? `${JSON.stringify(status)}\n` : formatStatus(status, lab, options));
-    if (isAbsent(status, lab) && !status.activeRun) process.exitCode = 1;
+    if (!exists && !status.activeRun) process.exitCode = 1;
   });
-
-/** A lab consists of its sandbox or, on other hosts, of its guests. */
-const isAbsent = ({ dom0, guests }: Status, { machine }: Lab) =>
-  machine ? dom0 === 'absent' : guests.every(({ domain }) => domain === 'absent');
 
 /** Gives the verdict. Suggests a command for each problem, unless a fault or another run accounts for them. */
 function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
