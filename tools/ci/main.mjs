@@ -54,7 +54,7 @@ function listSuites(selected) {
     const inGate = selected.filter((suite) => suite.gate === gate);
     if (inGate.length === 0) continue;
     console.log(gate === 'landing' ? 'Landing gate (.ci/run):' : 'Release suites (added by .ci/run --all):');
-    for (const { name, description } of inGate) console.log(`  ${name.padEnd(15)}${description}`);
+    for (const { name, description } of inGate) console.log(`  ${name.padEnd(16)}${description}`);
   }
 }
 
