@@ -86,18 +86,6 @@ describe('the web template, whose client connects from this machine', () => {
     expect(exitCode).not.toBe(0);
   });
 
-  test('says why if there can be no tunnel, and still lets a test use ssh', async ({ onTestFinished }) => {
-    const brokenIp = join(parent, 'bin/ip');
-    writeFileSync(brokenIp, '#!/bin/sh\necho out of order >&2; exit 1\n', { mode: 0o755 });
-    onTestFinished(() => rmSync(brokenIp));
-    write('ssh.sh', '#!/bin/sh\nexec ssh node1 true\n');
-
-    const { all, exitCode } = await lab('test', 'ssh.sh');
-
-    expect(all).toContain("cannot open a tunnel to the lab's network: out of order");
-    expect(exitCode, all).toBe(0);
-  });
-
   test('is measured by the probe if it has no clients', async () => {
     await execa('sed', ['-i', '/^clients:/d', 'lab.yaml'], { cwd: join(parent, 'web') });
 
@@ -108,6 +96,19 @@ describe('the web template, whose client connects from this machine', () => {
     const { downtimeMs = NaN, phases } = results.find(({ scenario }) => scenario === 'power') ?? {};
     expect(Object.keys(phases ?? {})).toEqual(['detectMs', 'fenceMs', 'startMs']);
     expect(downtimeMs).toBeGreaterThan(phases?.detectMs ?? NaN);
+  });
+
+  // The previous test has removed the client, which needs the tunnel.
+  test('says why if there can be no tunnel, and still lets a test use ssh', async ({ onTestFinished }) => {
+    const brokenIp = join(parent, 'bin/ip');
+    writeFileSync(brokenIp, '#!/bin/sh\necho out of order >&2; exit 1\n', { mode: 0o755 });
+    onTestFinished(() => rmSync(brokenIp));
+    write('ssh.sh', '#!/bin/sh\nexec ssh node1 true\n');
+
+    const { all, exitCode } = await lab('test', 'ssh.sh');
+
+    expect(all).toContain("cannot open a tunnel to the lab's network: out of order");
+    expect(exitCode, all).toBe(0);
   });
 });
 
