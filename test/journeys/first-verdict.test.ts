@@ -20,7 +20,7 @@ afterAll(async () => {
   await machine.end();
 });
 
-/** Returns the commands in the first code block of a page that contains the text. */
+/** Finds the page's first code block that contains `text`, and returns its commands. */
 function findCommands(page: string, text: string): readonly string[] {
   const block = readCodeBlocks(page).find((candidate) => candidate.text.includes(text));
   if (!block) throw new Error(`no code block in ${page} contains ${text}`);

@@ -18,7 +18,7 @@ export const command = createLabCliCommand('\nExits with 1 if the lab does not e
     if (!exists && !status.activeRun) process.exitCode = 1;
   });
 
-/** Gives the verdict. Suggests a command for each problem, unless a fault or another run accounts for them. */
+/** Says if the cluster is unhealthy, and how to fix each problem. Omits the fixes during a fault or another run. */
 function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
   const { guests, problems = [], faults, activeRun, unfinished, restoring, saving } = status;
   const verdict = status.healthy === false ? ['the cluster is not healthy'] : [];

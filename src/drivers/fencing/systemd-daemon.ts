@@ -27,8 +27,8 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
     const sendNullRequest = async () =>
       runNullFenceTest(daemon, lab, on, pair, nullRequest, await followFenceDaemonLog(daemon, hosts, lab));
     let nullResult = await sendNullRequest();
-    // A daemon that was busy fencing a guest answers the requests that have timed out meanwhile. It connects to
-    // whichever fence_xvm is listening, which takes that response for its own.
+    // After a stall, the daemon still answers requests that have timed out. Responses carry no request ID, so this
+    // fence_xvm may have received a stale one.
     if (nullResult.cause === noResponseCause) nullResult = await sendNullRequest();
     if (nullResult.cause) return nullResult;
     const status = await runFenceXvm(on(from.name), buildFenceXvmRequest(lab, at, 'status'));

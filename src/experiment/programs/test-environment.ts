@@ -33,7 +33,7 @@ export interface TestEnvironment {
   readonly close?: () => void;
 }
 
-/** The directory of the wrappers, and of the other files that make up the environment. */
+/** Returns the directory that holds the `lab`, `ssh` and `scp` wrappers and the tests' hosts file. */
 const getTestDirectory = ({ journal }: LabContext) => join(sshDirectoryPath(journal.path), 'test');
 
 /** Returns the log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */

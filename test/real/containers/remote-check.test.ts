@@ -39,7 +39,7 @@ const expectPassedWithClients = ({ all, exitCode }: { all: string; exitCode?: nu
   expect(exitCode, all).toBe(0);
 };
 
-/** Reaches a guest by name, has a closed port refuse it, and runs lab and ssh. */
+/** Checks that guest names resolve, that a closed port refuses connections, and that ssh and lab work. */
 const networkTest = `#!/bin/bash -ex
 exec 3<> /dev/tcp/node1/22 && head -n 1 <&3 | grep SSH-2
 bash -c 'exec 3<> /dev/tcp/node1/9' 2>&1 | grep 'Connection refused'

@@ -18,7 +18,7 @@ import serveTunnelScript from './serve-tunnel.pl';
 /** An open tunnel. */
 export interface Tunnel {
   /**
-   * Wraps a command so that it runs in the tunnel's namespace.
+   * Wraps a command so that it runs in the tunnel's network namespace.
    * @throws LabError if the tunnel has broken, since the command's failure would then be blamed on the cluster
    */
   readonly wrap: (argv: Argv) => Argv;
@@ -41,7 +41,7 @@ function getUserPrefix(): readonly string[] {
 export async function buildTunnelArgv(context: LabContext, hostsPath: string, argv: Argv): Promise<Argv> {
   const { lab, hosts, unreachableHosts } = context;
   const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
-  // Each of a sandbox host's tunnels needs its own address. No lab uses link-local ones (RFC 3927).
+  // A random link-local address (RFC 3927) is unlikely to collide with a lab's subnet or with another tunnel.
   const address = `169.254.${randomInt(1, 64)}.${randomInt(1, 255)}`;
   const server = await hosts.argv(host.name, [...perl(serveTunnelScript), address], false);
   return [...perl(enterTunnelScript), address, hostsPath, quoteArgv(server), ...getUserPrefix(), ...argv];
