@@ -27,7 +27,7 @@ interface DisplayedRun {
 /** Reports an exit that leaves no time for the usual summary. */
 function reportEarlyExit(resume: string | undefined): void {
   const hint = resume === undefined ? '' : `; to resume, run: ${localizeCommands(resume)}`;
-  process.stderr.write(`lab: exiting before all work has stopped, so commands may still be running${hint}\n`);
+  printMessage(`exiting before all work has stopped, so commands may still be running${hint}`);
 }
 
 interface DisplayOptions {

@@ -21,9 +21,9 @@ const masks: readonly (readonly [RegExp, string])[] = [
   // In a fence test, a guest may detect the loss before lab, after it, or never.
   [/^ TIME {2}\w+ detected the loss of \w+\n/gm, ''],
   // Whether an unprivileged user can limit containers depends on the machine's cgroup setup.
-  [/^cannot limit container .*\n/gm, ''],
+  [/^cannot limit container .*\n( {2}.*\n)*/gm, ''],
   // Another journey may run at the same time.
-  [/\nlab: a lab named \w+ is running with a different state directory.*/g, ''],
+  [/\nlab: a lab named \w+ is running with a different state directory.*(\n {2}.*)*/g, ''],
 ];
 
 export const maskScreen = (screen: string): string =>
@@ -33,4 +33,4 @@ export const maskScreen = (screen: string): string =>
 export const adaptToKvm = (journey: string): string =>
   journey
     .replace(/^ {2}\| lab: \/dev\/kvm does not exist.*\n( {2}\| {3}.*\n)+/gm, '')
-    .replace(/guests are emulated because .*(\n {2}\+ .*)*/g, 'guests use KVM');
+    .replace(/guests are emulated because .*\n( {2}\| {3}.*\n)*? {2}\|.* lab up$/gm, 'guests use KVM');

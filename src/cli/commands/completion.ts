@@ -17,7 +17,8 @@ export const command = new Command()
   .addHelpText(
     'after',
     `
-Completes commands, options and guest names. Add the appropriate line to your shell's startup file:
+Completes commands, options and guest names. Add the appropriate line to your
+shell's startup file:
   source <(lab completion bash)    # ~/.bashrc
   source <(lab completion zsh)     # ~/.zshrc, after compinit
   lab completion fish | source     # ~/.config/fish/config.fish`,

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { invalidInput } from '../../model/errors.ts';
+import { printMessage } from '../layout.ts';
 import { readProgressLine } from '../progress-line.ts';
 import {
   collectDiskOption,
@@ -45,7 +46,7 @@ Examples:
     });
     const result = rewriteDomainFile(bytes, options, displayName);
     process.stdout.write(result.bytes);
-    for (const item of result.shared) process.stderr.write(`lab: the clone still shares ${item} with the original\n`);
+    for (const item of result.shared) printMessage(`the clone still shares ${item} with the original`);
   });
 
 async function readStdin(): Promise<Buffer> {

@@ -5,6 +5,7 @@ import { isClusterManaged } from '../../drivers/manual-cluster.ts';
 import type { UnfinishedRun } from '../../engine/journal.ts';
 import { describeUnfinishedSave } from '../../facts/unfinished-save.ts';
 import type { Lab } from '../../config/lab.ts';
+import { wrapMessage } from '../layout.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
@@ -14,7 +15,8 @@ export const command = createLabCliCommand('\nExits with 1 if the lab does not e
   .addOption(createJsonOption())
   .action(async (options: CommonCliOptions) => {
     const { status, lab, exists } = await readLabStatus(createTerminalSession(options));
-    process.stdout.write(options.json ? `${JSON.stringify(status)}\n` : formatStatus(status, lab, options));
+    if (options.json) process.stdout.write(`${JSON.stringify(status)}\n`);
+    else process.stdout.write(wrapMessage(formatStatus(status, lab, options), process.stdout));
     if (!exists && !status.activeRun) process.exitCode = 1;
   });
 
