@@ -45,10 +45,12 @@ describe.for(labs)('the $name template on $release', ({ name, release }) => {
   });
 
   test.runIf(name === 'postgresql')('lets the former primary rejoin after a failover by hand', async () => {
+    await lab('up');
+
     const { exitCode, all } = await failOver();
 
     expect(exitCode, all).toBe(0);
-    await lab('status');
+    expect(await lab('status', '--json')).toContain('"healthy":true');
   });
 
   test.runIf(name === 'postgresql')('points to cluster.rejoin if the former primary does not start', async () => {
@@ -56,10 +58,11 @@ describe.for(labs)('the $name template on $release', ({ name, release }) => {
     await lab('wait', 'pgsql', '--promoted', '--not-on', 'db2');
     await lab('fault', 'end');
 
-    for (const command of ['up', 'status']) {
-      const { exitCode, all } = await start(command);
-      expect(all.replace(/\s+/g, ' ')).toContain('on a former primary, first run the commands in cluster.rejoin');
-      expect(exitCode).toBe(1);
-    }
+    const { exitCode, all } = await start('up');
+
+    const advice = 'on a former primary, first run the commands in cluster.rejoin';
+    expect(all).toContain(advice);
+    expect(exitCode, all).toBe(1);
+    expect(await lab('status')).toContain(advice);
   });
 });
