@@ -22,6 +22,7 @@ export async function runBatches(
 ): Promise<void> {
   try {
     main.checkpoint ??= await createCheckpoint(main.tested, 'check', isHealthy);
+    await main.checkpoint?.awaitRecoveryFromPause();
     const batches = await queue.takeRunnable(main);
     const workers = isHealthy ? await selectWorkerClusters(main, batches.length, jobs) : [];
     // A worker is freshly booted, so it has none of the user's runtime changes, such as firewall rules. Losing a

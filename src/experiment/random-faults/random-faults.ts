@@ -76,6 +76,7 @@ export function runRandomFaults(
     const saved = tests === undefined || isInsideLabTest() ? undefined : await createCheckpoint(tested, 'random');
     let mustRestore = false;
     try {
+      await saved?.awaitRecoveryFromPause();
       const verdict = await runFaultSequence(target, { name: `random-${seed}`, command, seed, next, onLine });
       const missing = [...kinds].filter(([kind]) => !verdict.injected.some(([name]) => name === kind));
       const reasons = missing.map(

@@ -14,6 +14,9 @@ export class UnhealthyAfterRestoreError extends LabError {}
 /** After Ctrl-C, how long to wait for the restored cluster. It finishes starting without `lab`. */
 const interruptedWaitMs = 15_000;
 
+/** The longest that `awaitRecoveryFromPause` requires a cluster to stay healthy. */
+const maxSteadyAfterPauseMs = 15_000;
+
 const describeLeftoverSnapshot = (name: string) =>
   [
     `an aborted run left behind snapshot "${name}", which contains the lab's state from before that run`,
@@ -42,12 +45,21 @@ export async function createCheckpoint(
     if (new RegExp(`^${purpose}-\\d{8}-\\d{6}$`).test(name))
       emitNotice(context.session, describeLeftoverSnapshot(name));
   const name = `${purpose}-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')}`;
+  const startedAt = performance.now();
   await saveSnapshot(toQuietContext(context), name);
+  const pausedMs = performance.now() - startedAt;
   // The guests were paused for the snapshot, so their connections may have dropped.
   await tested.observer.disconnect();
-  const checkpoint = new LabCheckpoint(tested, name, isHealthy);
+  const checkpoint = new LabCheckpoint(tested, name, isHealthy, pausedMs);
   context.session.broken?.addEventListener('abort', checkpoint.printRestoreHint);
   return checkpoint;
+}
+
+/** Clears the failed actions that saving or restoring a snapshot caused, unless the cluster had some to begin with. */
+async function clearNewFailures(cluster: ClusterUnderTest, { lastSample }: HistoryRecorder): Promise<void> {
+  const { inspection, initialView } = cluster;
+  if (inspection.cleanUp && lastSample.reported.failed.length > 0 && !initialView.failed?.length)
+    await runOrThrow(cluster.firstNode, inspection.cleanUp, { timeoutMs: 300_000 });
 }
 
 /** A snapshot of a lab, taken before any fault was injected. */
@@ -56,12 +68,30 @@ export class LabCheckpoint {
   readonly name: string;
   readonly #tested: ClusterUnderTest;
   readonly #isHealthy: boolean;
+  readonly #pausedMs: number;
 
-  /** @param isHealthy - see `createCheckpoint` */
-  constructor(tested: ClusterUnderTest, name: string, isHealthy = true) {
+  /**
+   * @param isHealthy - see `createCheckpoint`
+   * @param pausedMs - an upper bound on how long the snapshot paused the guests
+   */
+  constructor(tested: ClusterUnderTest, name: string, isHealthy = true, pausedMs = 0) {
     this.name = name;
     this.#tested = tested;
     this.#isHealthy = isHealthy;
+    this.#pausedMs = pausedMs;
+  }
+
+  /**
+   * Waits until the cluster has recovered from the snapshot itself, which the first fault must not be blamed for.
+   * A frozen container's clock keeps running, so its timeouts expire. The effects can be late: Galera has lost its
+   * primary component 6 s after a pause of 5 s. If the cluster does not recover, the first fault test reports that.
+   * @throws LabError, InterruptedError
+   */
+  async awaitRecoveryFromPause(): Promise<void> {
+    if (!this.#isHealthy || !hasContainerGuests(this.#tested.context.lab)) return;
+    const recorder = new HistoryRecorder(this.#tested);
+    const steadyMs = Math.min(2 * this.#pausedMs, maxSteadyAfterPauseMs);
+    if (await recorder.waitUntilHealthy({ steadyMs })) await clearNewFailures(this.#tested, recorder);
   }
 
   /** A forced stop also ends any restore, and leaves the snapshot behind. */
@@ -76,7 +106,7 @@ export class LabCheckpoint {
    * @throws LabError
    */
   async restore(cluster = this.#tested): Promise<void> {
-    const { context, inspection, initialView } = cluster;
+    const { context, inspection } = cluster;
     const start = () =>
       startClusterNodes(cluster).catch((error: unknown) => {
         if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
@@ -99,8 +129,7 @@ export class LabCheckpoint {
       throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored${reboot}: ${message}`);
     }
     // Containers boot from a snapshot as if after a crash, so a database may fail its first probe.
-    if (inspection.cleanUp && recorder.lastSample.reported.failed.length > 0 && !initialView.failed?.length)
-      await runOrThrow(cluster.firstNode, inspection.cleanUp, { timeoutMs: 300_000 });
+    await clearNewFailures(cluster, recorder);
   }
 
   /**

@@ -27,7 +27,7 @@ function createQueue({ testsAgents = false } = {}) {
     options: {},
     runner: {},
     shared: new SharedCheckState(),
-    checkpoint: { name: 'check' },
+    checkpoint: { name: 'check', awaitRecoveryFromPause: () => Promise.resolve() },
     resetIfDirty: () => Promise.resolve(),
     canRestore: true,
     isSelected: () => testsAgents,

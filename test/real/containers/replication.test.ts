@@ -85,6 +85,31 @@ describe('a promotable resource whose replication lab cannot observe', () => {
   });
 });
 
+describe('a service that regroups after its guests were paused, as Galera does', () => {
+  const { lab, start, write, inGuest } = createProject();
+  afterAll(() => lab('sandbox', 'destroy', '--yes'));
+
+  test('passes, although the snapshot of lab check pauses them', async () => {
+    const cluster = { resources: 'resources.crm', health: 'health.sh' };
+    const guests = ['molly', 'frederick'];
+    write('lab.yaml', JSON.stringify({ name: 'regroups', hypervisor: 'container', guests, cluster }));
+    write('resources.crm', 'primitive db ocf:heartbeat:Dummy op monitor interval=5s\n');
+    write('health.sh', '#!/bin/sh\n[ ! -e /run/regrouping ]\n', 0o755);
+    write('read.sh', '#!/bin/sh\nssh molly test ! -e /run/regrouping\n', 0o755);
+    await lab('up');
+    // The snapshot reads the canary while the guest is paused, which updates its access time.
+    const script = `until [ $(stat -c %X /root/canary) != 0 ]; do sleep 0.1; done
+      touch /run/regrouping; sleep 20; rm /run/regrouping`;
+    await inGuest('molly', `echo '${script}' > /root/regroup; echo > /root/canary; touch -a -d @0 /root/canary`);
+    await inGuest('molly', 'systemd-run sh /root/regroup');
+
+    const { exitCode, all } = await start('check', '--only', 'standby', '--read', './read.sh');
+
+    expect(all).toMatch(/^ {2}passed .* standby/m);
+    expect(exitCode, all).toBe(0);
+  });
+});
+
 describe('the stock pgsql agent without cluster.rejoin', () => {
   const { lab, start, directory, path } = createProject();
   beforeAll(() => cpSync('test/real/containers/stock-pgsql', directory, { recursive: true }));
