@@ -14,7 +14,7 @@ export class UnhealthyAfterRestoreError extends LabError {}
 /** After Ctrl-C, how long to wait for the restored cluster. It finishes starting without `lab`. */
 const interruptedWaitMs = 15_000;
 
-/** The longest that `awaitRecoveryFromPause` requires a cluster to stay healthy. */
+/** The upper limit on how long a cluster must stay healthy after a snapshot before it counts as recovered. */
 const maxSteadyAfterPauseMs = 15_000;
 
 const describeLeftoverSnapshot = (name: string) =>
@@ -55,7 +55,7 @@ export async function createCheckpoint(
   return checkpoint;
 }
 
-/** Clears the failed actions that saving or restoring a snapshot caused, unless the cluster had some to begin with. */
+/** Clears the failed actions caused by saving or restoring a snapshot. Does nothing if any predate the run. */
 async function clearNewFailures(cluster: ClusterUnderTest, { lastSample }: HistoryRecorder): Promise<void> {
   const { inspection, initialView } = cluster;
   if (inspection.cleanUp && lastSample.reported.failed.length > 0 && !initialView.failed?.length)
@@ -83,8 +83,8 @@ export class LabCheckpoint {
 
   /**
    * Waits until the cluster has recovered from the snapshot itself, which the first fault must not be blamed for.
-   * A frozen container's clock keeps running, so its timeouts expire. The effects can be late: Galera has lost its
-   * primary component 6 s after a pause of 5 s. If the cluster does not recover, the first fault test reports that.
+   * A frozen container's clock keeps running, so its timeouts expire. The effect can be delayed: in one test, Galera
+   * lost quorum 6 s after a 5 s pause. If the cluster does not recover, the first fault test reports it as unhealthy.
    * @throws LabError, InterruptedError
    */
   async awaitRecoveryFromPause(): Promise<void> {

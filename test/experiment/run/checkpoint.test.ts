@@ -1,5 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { UnhealthyAfterRestoreError, LabCheckpoint } from '../../../src/experiment/run/checkpoint.ts';
+import { HistoryRecorder } from '../../../src/experiment/run/history-recorder.ts';
 import { LabError } from '../../../src/model/errors.ts';
 import { type ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
 
@@ -38,3 +39,33 @@ test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: str
     expect(remove).toHaveBeenCalledTimes(isRemoved ? 1 : 0);
   },
 );
+
+const usualPause = { sharesKernel: true, wasHealthy: true, recovers: true, before: [], after: ['db'] };
+
+test.for([
+  { ...usualPause, when: 'a resource failed', waits: true, clears: true },
+  { ...usualPause, when: 'no resource failed', after: [], waits: true, clears: false },
+  { ...usualPause, when: 'a failure predates the run', before: ['db'], waits: true, clears: false },
+  { ...usualPause, when: 'the cluster does not recover', recovers: false, waits: true, clears: false },
+  { ...usualPause, when: 'the cluster was unhealthy', wasHealthy: false, waits: false, clears: false },
+  { ...usualPause, when: 'the guests are VMs', sharesKernel: false, waits: false, clears: false },
+])('after the pause, if $when, lab waits: $waits, and clears failures: $clears', async (given) => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const wait = vi.spyOn(HistoryRecorder.prototype, 'waitUntilHealthy').mockResolvedValue(given.recovers);
+  const sample = { reported: { failed: given.after } } as unknown as HistoryRecorder['lastSample'];
+  vi.spyOn(HistoryRecorder.prototype, 'lastSample', 'get').mockReturnValue(sample);
+  const run = vi.fn(() => Promise.resolve({ ending: 'exited', code: 0, stdout: '', stderr: '' }));
+  const tested = {
+    context: { lab: { firstHost: { sharesKernel: given.sharesKernel }, cluster: {} } },
+    inspection: { cleanUp: ['crm_resource', '--cleanup'] },
+    initialView: { failed: given.before },
+    observer: { addresses: [], endpoints: [] },
+    running: [],
+    firstNode: { run },
+  } as unknown as ClusterUnderTest;
+
+  await new LabCheckpoint(tested, 'check-1', given.wasHealthy, 4000).awaitRecoveryFromPause();
+
+  expect(wait.mock.calls).toEqual(given.waits ? [[{ steadyMs: 8000 }]] : []);
+  expect(run).toHaveBeenCalledTimes(given.clears ? 1 : 0);
+});
