@@ -19,12 +19,14 @@ test("./lab reports a stale build only if a source file's content has changed", 
 
   appendFileSync(join(clone, 'src/cli/options.ts'), '// git pull\n');
 
-  expect((await version()).stderr).toBe(`lab: this build is out of date because src/cli/options.ts has changed
-  to rebuild, run this as the checkout's owner: cd ${clone} && npm ci && npm run build`);
+  expect((await version()).stderr).toBe(`lab: this build is out of date
+  src/cli/options.ts has changed
+  to rebuild, run this as the checkout's owner:
+    cd ${clone} && npm ci && npm run build`);
 
   rmSync(join(clone, 'package-lock.json'));
 
-  expect((await version()).stderr).toContain('because package-lock.json has changed');
+  expect((await version()).stderr).toContain('package-lock.json has changed');
 });
 
 test('npm ci installs the build tools even with NODE_ENV=production', async () => {

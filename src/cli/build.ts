@@ -40,8 +40,10 @@ export function warnIfBuildIsOld(root: URL): void {
   const checkout = resolve(fileURLToPath(root));
   const changed = findChangedSource(checkout);
   if (changed === undefined) return;
-  process.stderr.write(
-    `lab: this build is out of date because ${changed} has changed\n` +
-      `  to rebuild, run this as the checkout's owner: cd ${quoteShellWord(checkout)} && npm ci && npm run build\n`,
-  );
+  // These lines fit in 80 columns. Wrapping them would load a library before every command.
+  process.stderr.write(`lab: this build is out of date
+  ${changed} has changed
+  to rebuild, run this as the checkout's owner:
+    cd ${quoteShellWord(checkout)} && npm ci && npm run build
+`);
 }
