@@ -40,10 +40,8 @@ export function warnIfBuildIsOld(root: URL): void {
   const checkout = resolve(fileURLToPath(root));
   const changed = findChangedSource(checkout);
   if (changed === undefined) return;
+  const command = `cd ${quoteShellWord(checkout)} && npm ci && npm run build`;
   // These lines fit in 80 columns. Wrapping them would load a library before every command.
-  process.stderr.write(`lab: this build is out of date
-  ${changed} has changed
-  to rebuild, run this as the checkout's owner:
-    cd ${quoteShellWord(checkout)} && npm ci && npm run build
-`);
+  process.stderr.write(`lab: this build is out of date\n  ${changed} has changed\n`);
+  process.stderr.write(`  to rebuild, run this as the checkout's owner:\n    ${command}\n`);
 }
