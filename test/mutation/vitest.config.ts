@@ -17,7 +17,7 @@ export default defineConfig({
       'test/experiment/verdict/*.test.ts',
     ],
     // Too slow to repeat for each mutant.
-    exclude: ['test/experiment/verdict/{replay,recordings,exemption-pairs}.test.ts'],
+    exclude: ['test/experiment/verdict/{replay,recordings,exemption-pairs,availability-properties}.test.ts'],
     globalSetup: 'test/scratch.ts',
     setupFiles: 'test/mutation/setup.ts',
     isolate: false,
