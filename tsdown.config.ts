@@ -1,24 +1,23 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { build, defineConfig, type Rolldown, type UserConfig } from 'tsdown';
-// Node 24 loads this file natively and requires the import attribute.
+import { defineConfig, type UserConfig } from 'tsdown';
 import manifest from './package.json' with { type: 'json' };
 import { readSourceFingerprint, buildManifestPath } from './src/cli/build.ts';
 import { licences } from './tools/licences.ts';
 import { pageFilesRead, pageImports } from './tools/page-imports.ts';
 import { scriptImports, scriptsRead } from './tools/script-imports.ts';
 
+// zx is not bundled, because a pipe needs the same copy of zx at both ends.
+const bundledDependencies = Object.keys(manifest.dependencies)
+  .filter((name) => name !== 'zx')
+  .map((name) => new RegExp(`^${name}(/|$)`));
+
 const common = {
-  checks: { pluginTimings: false, legacyCjs: false },
+  checks: { bundlerTimings: false },
   platform: 'node',
-  target: 'node20.19',
   fixedExtension: false,
   logLevel: 'warn',
-  // zx is not bundled, because a pipe needs the same copy of zx at both ends.
-  noExternal: Object.keys(manifest.dependencies)
-    .filter((name) => name !== 'zx')
-    .map((name) => new RegExp(`^${name}(/|$)`)),
   plugins: [scriptImports, pageImports, licences],
 } satisfies UserConfig;
 
@@ -47,39 +46,25 @@ function writeBuildManifest(modules: readonly string[]): void {
   writeFileSync(buildManifestPath, JSON.stringify([...new Set(paths)].map((path) => readSourceFingerprint('.', path))));
 }
 
-/** Adds the two ES module entry points: the CLI and the library. */
-async function addEntryPoints(chunks: readonly (Rolldown.OutputChunk | Rolldown.OutputAsset)[]): Promise<void> {
-  const program = await build({ ...common, config: false, entry: 'src/cli/lab.ts', clean: false, dts: false });
-  writeFileSync('dist/index.js', "export * from './index.cjs';\n");
-  const all = [...chunks, ...program.flatMap((bundle) => bundle.chunks)];
-  writeBuildManifest(all.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
-}
-
 export default defineConfig([
   // Dependencies are bundled because Node takes twice as long to load them from node_modules.
-  // `ansi-styles` and `overrides` in package.json keep duplicate packages out of dist.
+  // `overrides` in package.json keeps duplicate packages out of dist.
   {
     ...common,
     name: 'program',
     // Type declarations dominate the build time, so `npm test` builds only the program and keeps the old ones.
     clean: ['dist/*', '!dist/index.d.ts'],
-    entry: {
-      main: 'src/cli/main.ts',
-      build: 'src/cli/build.ts',
-      index: 'src/index.ts',
-      simulator: 'src/simulator/index.ts',
-    },
-    // Node 20 can cache compiled code only for CommonJS (src/cli/compile-cache.ts).
-    format: 'cjs',
-    outputOptions: { dynamicImportInCjs: false, banner: "'use strict';" },
-    external: ['#simulator'],
+    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'src/simulator/index.ts' },
+    deps: { alwaysBundle: bundledDependencies, neverBundle: ['#simulator'], onlyBundle: false },
     // yaml's browser build is the same code in ES module form, which allows tree shaking.
     alias: { yaml: resolve('node_modules/yaml/browser/index.js') },
     dts: false,
-    inlineOnly: false,
     define: { BUILT_COMMIT: JSON.stringify(readCommit()) },
-    hooks: { 'build:done': ({ chunks }) => addEntryPoints(chunks) },
+    hooks: {
+      'build:done': ({ chunks }) =>
+        writeBuildManifest(chunks.flatMap((chunk) => ('moduleIds' in chunk ? chunk.moduleIds : []))),
+    },
   },
   // The library's type declarations.
-  { ...common, entry: ['src/index.ts'], dts: { emitDtsOnly: true }, clean: false },
+  { ...common, entry: ['src/index.ts'], dts: { dtsOnly: true }, clean: false },
 ]);

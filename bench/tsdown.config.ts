@@ -6,7 +6,6 @@ import { scriptImports } from '../tools/script-imports.ts';
 export default defineConfig({
   platform: 'node',
   dts: false,
-  noExternal: /^[^#]/,
-  inlineOnly: false,
+  deps: { alwaysBundle: /^[^#]/, onlyBundle: false },
   plugins: [scriptImports, pageImports],
 });

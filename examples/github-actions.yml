@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-latest
     # The sandbox is a nested container, so the job container must be privileged.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged
       # The sandbox needs storage outside the job container's filesystem.
       volumes: ['lab:/lab']

@@ -54,8 +54,8 @@ if (expect?.getState && expect.getState().currentTestName === undefined)
 export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}): Promise<RecordedLab> {
   const session = createLibrarySession(options);
   await endPreviousRecording?.();
-  const started = createDeferred<ExperimentRunner>();
-  const finished = createDeferred<undefined>();
+  const started = Promise.withResolvers<ExperimentRunner>();
+  const finished = Promise.withResolvers<undefined>();
   const recorded = recordExternalTest(session, name, async (runner) => {
     started.resolve(runner);
     await finished.promise;
@@ -87,11 +87,4 @@ export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}
     return drawWhileRecording;
   });
   return { ...lab, endRecording };
-}
-
-/** Equivalent to Promise.withResolvers, which is not available in Node 20. */
-function createDeferred<T>() {
-  let resolve: (value: T) => void = () => {};
-  const promise = new Promise<T>((resolver) => (resolve = resolver));
-  return { promise, resolve };
 }

@@ -23,7 +23,7 @@ test('package.json lists each library that the program imports as a dependency',
   expect(Object.keys(dependencies)).toEqual(expect.arrayContaining([...new Set(imported)]));
 });
 
-test.each(['18.20.4', '20.18.3'])(
+test.each(['18.20.4', '20.19.2', '25.9.0'])(
   'lab and npm run build report in one line that Node %s is too old',
   async (version) => {
     const stub = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;

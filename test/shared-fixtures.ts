@@ -1,14 +1,5 @@
 import { execFile } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmdirSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -40,13 +31,6 @@ export async function copyFixture(name: string, build: (directory: string) => Pr
   const error = readFileSync(result, 'utf8');
   if (error !== '') throw new Error(`failed to build fixture "${name}": ${error}`);
   await promisify(execFile)('cp', ['-a', '--sparse=always', `${directory}/.`, target]);
-}
-
-/** Removes a simulated lab's directory. Node 20's `rm` takes several times as long. */
-export function removeTree(directory: string): void {
-  for (const entry of readdirSync(directory, { withFileTypes: true }))
-    (entry.isDirectory() ? removeTree : unlinkSync)(`${directory}/${entry.name}`);
-  rmdirSync(directory);
 }
 
 /**

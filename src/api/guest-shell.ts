@@ -65,9 +65,9 @@ export function createGuestShell(session: Session, guest: string, onCall?: CallL
     const pipes = [...streams, 'pipe'] as ['pipe', 'pipe', 'pipe', 'pipe'];
     const child = startProgram(['sh', '-c', waitForCommandScript], { stdio: pipes });
     const onEnd = onCall?.(`ssh ${guest} ${line}`);
-    if (onEnd) child.once('exit', onEnd);
+    if (onEnd) child.nodeChildProcess.once('exit', onEnd);
     void connect(session, guest, [...bashArgv, cwd === '.' ? line : `cd ${zx.quote(String(cwd))}; ${line}`], child);
-    return child;
+    return child.nodeChildProcess;
   }
 
   // Every running command listens to this signal, and Node warns about more than ten listeners by default.

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
-import { killProcessGroup, startProgram } from '../hosts/programs.ts';
+import { hasExited, killProcessGroup, startProgram } from '../hosts/programs.ts';
 import { LabError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { toInlineScript } from '../model/sh.ts';
@@ -94,7 +94,7 @@ export async function relayConnection(client: Socket, argv: Argv, signal?: Abort
   let stderr = '';
   relay.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-1000)));
   const sent = pipeToRelay(client, relay.stdin);
-  const abort = () => relay.exitCode === null && relay.signalCode === null && killProcessGroup(relay.pid);
+  const abort = () => !hasExited(relay) && killProcessGroup(relay.pid);
   signal?.addEventListener('abort', abort);
   let isOpen = false;
   const forwardReset = () => {

@@ -1,20 +1,27 @@
 #!/usr/bin/env node
-import { fileURLToPath } from 'node:url';
-import { inspect } from 'node:util';
+// An old Node must be able to load these imports, so that it gets as far as the version check.
 import './node-version.js';
-import { loadWithCompileCache } from './compile-cache.ts';
-import type * as Build from './build.ts';
-import type * as Main from './main.ts';
+import module from 'node:module';
+import { join } from 'node:path';
+import { inspect } from 'node:util';
+import { createPrivateTempDirectory } from '../util/private-directory.ts';
 
-const load = (name: string) => loadWithCompileCache(fileURLToPath(new URL(`${name}.cjs`, import.meta.url)));
+try {
+  // The cache holds executable code. Node's default directory may belong to another user.
+  module.enableCompileCache(join(createPrivateTempDirectory(), 'compile-cache'));
+} catch {
+  // Without a private directory, lab only starts more slowly. A command that needs one reports the error.
+}
 
 // A stale build is only a warning: users cannot rebuild someone else's checkout, but must still be able to stop
 // their labs.
-(load('build') as typeof Build).warnIfBuildIsOld(new URL('..', import.meta.url));
+const { warnIfBuildIsOld } = await import('./build.ts');
+warnIfBuildIsOld(new URL('..', import.meta.url));
 
 // Node's default handler would print control characters verbatim. `main` sets up process.stderr to strip them.
 process.on('uncaughtException', (error) => {
   process.stderr.write(`${inspect(error)}\n`);
   process.exit(1);
 });
-await (load('main') as typeof Main).main(process.argv);
+const { main } = await import('./main.ts');
+await main(process.argv);

@@ -8,10 +8,9 @@ if (platform !== 'linux') {
   exit(2);
 }
 
-const [major, minor] = versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
+if (Number.parseInt(versions.node, 10) < 26) {
   stderr.write(
-    `lab requires Node 20.19 or newer, but ${execPath} is version ${versions.node}; ` +
+    `lab requires Node 26 or newer, but ${execPath} is version ${versions.node}; ` +
       'see https://nodejs.org/en/download\n',
   );
   exit(2);

@@ -222,7 +222,7 @@ function resolveGuests(
 }
 
 /** Resolves a guest's image. A per-guest image is stored next to the base image and has the same size. */
-function resolveGuestImage(baseImage: Image, install: ImageInstallMethod = baseImage.install): Image {
+function resolveGuestImage(baseImage: Image, install = baseImage.install): Image {
   if (isDeepStrictEqual(install, baseImage.install)) return baseImage;
   return {
     ...baseImage,

@@ -8,7 +8,7 @@ import { quoteArgv } from '../util/quote.ts';
 import type { HostChannel } from './channel.ts';
 import { CommandOutput, maxOutputMB } from './command-output.ts';
 import { closeTimeoutMs, onOutputEnd, setOutputTimeout } from './output-timeout.ts';
-import { killProcessGroup, startProgram, unrefChildProcess, waitForProgram } from './programs.ts';
+import { hasExited, killProcessGroup, startProgram, unrefChildProcess, waitForProgram } from './programs.ts';
 import { createSshError } from './ssh-error.ts';
 import stopScript from './stop-command.sh';
 import supervisorScript from './supervisor.sh';
@@ -86,11 +86,11 @@ export class CommandShell {
     child.stdout.on('data', (chunk: Buffer) => receive(this.#stdout, chunk));
     child.stderr.on('data', (chunk: Buffer) => receive(this.#stderr, chunk));
     child.stdin.on('error', () => {}); // The reports, or their absence, show what became of the command.
-    child.once('error', ({ message }) => {
+    child.nodeChildProcess.once('error', ({ message }) => {
       this.#stderr.preamble += message;
       end();
     });
-    onOutputEnd(child, end);
+    onOutputEnd(child.nodeChildProcess, end);
     child.stdin.write(`lab_token=${this.#token}\n${toInlineScript(supervisorScript)}\n`);
   }
 
@@ -149,7 +149,7 @@ export class CommandShell {
     if (!this.ended && !this.#stderr.reports.has('end'))
       return new UnreachableError(this.#host, `no response within ${Math.round(timeoutMs / 1000)} s`);
     this.#stderr.finish();
-    return createSshError(this.#host, this.#stderr.preamble, this.#child.exitCode ?? undefined);
+    return createSshError(this.#host, this.#stderr.preamble, this.#child.nodeChildProcess.exitCode ?? undefined);
   }
 
   /**
@@ -197,7 +197,7 @@ export class CommandShell {
     const child = this.#child;
     for (const stream of [child.stdin, child.stdout, child.stderr]) stream.destroy();
     // ssh would otherwise wait for an unresponsive host, or for a background process to close its output.
-    if (child.exitCode === null && child.signalCode === null) killProcessGroup(child.pid);
+    if (!hasExited(child)) killProcessGroup(child.pid);
   }
 }
 

@@ -108,7 +108,7 @@ export async function acquireHostLock(
 function startHeartbeat(input: Writable, replies: Interface, onTimeout: () => void): () => void {
   // Discard stderr: the only possible error is a broken pipe after lock.sh exits.
   const sender = startProgram(sh(sendHeartbeatsScript), { stdio: ['pipe', input, 'ignore'] });
-  sender.on('error', onTimeout);
+  sender.nodeChildProcess.on('error', onTimeout);
   unrefChildProcess(sender);
   // Count ticks rather than elapsed time: after a suspend, the timer fires before the queued replies are read.
   let ticks = 0;

@@ -27,8 +27,17 @@ export type RunningProgram<Own extends Options = object> = ResultPromise<Omit<ty
 export const startProgram = <const Own extends Options = object>([program, ...args]: Argv, options?: Own) =>
   execa(program, args, { ...defaultOptions, ...options }) as unknown as RunningProgram<Own>;
 
+/** A program that was started with any options. */
+interface AnyProgram {
+  readonly nodeChildProcess: ChildProcess;
+}
+
+/** Whether a program has exited or been killed. After that, its process ID may be reused. */
+export const hasExited = ({ nodeChildProcess: child }: AnyProgram): boolean =>
+  child.exitCode !== null || child.signalCode !== null;
+
 /** Lets Node exit while the child is still running. The child must exit when its stdin closes. */
-export function unrefChildProcess(child: Pick<ChildProcess, 'unref'> & { readonly stdio: readonly unknown[] }): void {
+export function unrefChildProcess({ nodeChildProcess: child }: AnyProgram): void {
   child.unref();
   for (const stream of child.stdio) (stream as Socket | null)?.unref();
 }
@@ -44,10 +53,10 @@ export function killProcessGroup(pid: number | undefined, signal: NodeJS.Signals
 
 /** Returns a program's exit code. Undefined if it was killed, or is left running because the time is up. */
 export async function waitForProgram(
-  program: Pick<ChildProcess, 'unref'> & Promise<{ readonly exitCode?: number }>,
+  program: AnyProgram & Promise<{ readonly exitCode?: number }>,
   timeoutMs: number,
 ): Promise<number | undefined> {
   const result = await Promise.race([program, setTimeout(timeoutMs, undefined, { ref: false })]);
-  program.unref();
+  program.nodeChildProcess.unref();
   return result?.exitCode;
 }

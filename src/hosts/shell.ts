@@ -87,13 +87,13 @@ export class PersistentShell {
         }
         this.ended = true;
         this.mayRetry = this.#hasResponded;
-        reject(createSshError(host, this.#stderr, child.exitCode ?? undefined));
+        reject(createSshError(host, this.#stderr, child.nodeChildProcess.exitCode ?? undefined));
       };
-      child.once('error', ({ message }) => {
+      child.nodeChildProcess.once('error', ({ message }) => {
         this.#stderr += message;
         end();
       });
-      onOutputEnd(child, end);
+      onOutputEnd(child.nodeChildProcess, end);
     });
     this.#end.catch(() => {}); // Avoid an unhandled rejection when no read is waiting.
     child.stdin.write(`${prologue}printf '\\n%s.start\\n' ${this.#token}\n`);

@@ -30,7 +30,7 @@ export const getLabStateDirectory = (lab: string, environment = process.env) =>
   join(resolveStateHome(environment.XDG_STATE_HOME), lab);
 
 /** Describes the machine that lab is running on. */
-export const getLocalMachine = (environment: NodeJS.ProcessEnv = process.env): SandboxMachine => ({
+export const getLocalMachine = (environment = process.env): SandboxMachine => ({
   name: 'local',
   isRoot: process.getuid?.() === 0,
   processor: localProcessor(),

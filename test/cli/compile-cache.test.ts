@@ -1,4 +1,13 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
@@ -9,17 +18,18 @@ function createUser() {
   const directory = join(TMPDIR, `lab-${userInfo().uid}`);
   const HOME = mkdtempSync(join(tmpdir(), 'home-'));
   const start = () => execa(process.execPath, ['dist/lab.js', '--version'], { env: { TMPDIR, HOME } });
-  return { start, directory, file: join(directory, `compiled-${process.version}-${process.arch}/main.cjs`) };
+  return { start, directory };
 }
 
 test('the compile cache is reused, and replaced if it is corrupt', async () => {
-  const { start, file } = createUser();
+  const { start, directory } = createUser();
   await start();
+  const [file = ''] = globSync(join(directory, 'compile-cache/*/*'));
   const { mtimeMs } = statSync(file);
   await start();
   expect(statSync(file).mtimeMs).toBe(mtimeMs);
 
-  const corrupted = readFileSync(file).fill(0, 1000);
+  const corrupted = readFileSync(file).fill(0, 100);
   writeFileSync(file, corrupted);
   await start();
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import type { DryRunPlan } from '../../src/cli/dry-run/plan.ts';
@@ -61,7 +61,7 @@ const labs = fc.tuple(
   fc.constantFrom('', 'cluster: {stack: none}', 'setup: {packages: [zstd], run: [date]}'),
 );
 
-test.each(fc.sample(labs, { seed: 1, numRuns: 5 }))(
+test.each(await fc.sample(labs, { seed: 1, numRuns: 5 }))(
   'in any state of a lab with %s and %j, every additional change is printed or counted',
   async (hypervisor, names, extraYaml) => {
     const initialPlan = await planNewLab(hypervisor, names, extraYaml);
@@ -69,7 +69,7 @@ test.each(fc.sample(labs, { seed: 1, numRuns: 5 }))(
     const states = fc.array(fc.boolean(), { minLength: length, maxLength: length });
     const changes = fc.constantFrom(...alwaysShownChanges, ...externalChanges, ...labDirectoryChanges);
 
-    fc.assert(
+    await fc.assert(
       fc.property(states, fc.nat(length - 1), changes, fc.boolean(), (isDone, index, change, inSandbox) => {
         const steps = initialPlan.steps
           .map((step, n): StepEvent => (isDone[n] && n !== index ? { ...step, verdict: 'met', changes: [] } : step))

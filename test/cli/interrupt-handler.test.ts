@@ -16,7 +16,7 @@ function listenForSignals(isInRun: boolean) {
   handler.forceSignal.addEventListener('abort', () => stages.push('cancel'));
   onTestFinished(handler.listen());
   function send(signal: NodeJS.Signals): void {
-    process.listeners(signal).at(-1)?.(signal);
+    (process.listeners(signal).at(-1) as (signal: NodeJS.Signals) => void)(signal);
     vi.advanceTimersByTime(0);
   }
   return { stages, send };

@@ -6,7 +6,6 @@ import { buildRecipeChapters } from '../../recipes/index.ts';
 import { listFilesOutsideProject } from '../../src/context/outside-files.ts';
 import { createLabResolver } from '../../src/drivers/parse-lab.ts';
 import { getTestSnapshotName } from '../../src/experiment/test-runner/resettable-cluster.ts';
-import type { SandboxMachine } from '../../src/config/lab.ts';
 import { getLocalMachine } from '../../src/sandbox/machines.ts';
 
 /** Creates a project with the file `code/agent` and lab's state directory `state`. */
@@ -16,7 +15,7 @@ function createProject() {
   for (const name of ['code', 'state']) mkdirSync(join(directory, name));
   writeFileSync(join(directory, 'code/agent'), 'one');
   const file = join(directory, 'lab.yaml');
-  const resolveLab = (yaml: string, machine: SandboxMachine = getLocalMachine()) =>
+  const resolveLab = (yaml: string, machine = getLocalMachine()) =>
     createLabResolver(`guests: {molly: {}}\n${yaml}`, file, undefined, [join(directory, 'state')])({ machine });
   return { directory, file, resolveLab };
 }

@@ -38,7 +38,7 @@ test.each([
     'hosts: {}\nguests: {a: {}}',
     'hosts: found an empty mapping, expected a mapping of names to URIs, such as {ayanami: ',
   ],
-  ['hosts: {a1: sandbox}\nguests: {a: {}}', 'hosts.a1: found "sandbox", expected a URI such as qemu+ssh://'],
+  ['hosts: {a1: sandbox}\nguests: {a: {}}', 'hosts.a1: found "sandbox", expected a connection URI: qemu+ssh://'],
   [
     'hosts: {a1: local, a2: ssh://a2}\nguests: {a: {}}\nnetwork: {bridge: br0, address: 192.168.77.1}',
     'network.address: cannot be set in a multi-host lab',

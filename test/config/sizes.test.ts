@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseSize, formatBinarySize } from '../../src/config/sizes.ts';
 
@@ -26,8 +26,8 @@ it.each([
   [2048 * 1024 ** 4, '2048T'],
 ])('%i bytes are formatted as %s', (bytes, text) => expect(formatBinarySize(bytes)).toBe(text));
 
-it('a formatted size parses back to the same value', () => {
-  fc.assert(
+it('a formatted size parses back to the same value', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 2 ** 43 - 1 }),
       (kibibytes) => parseSize(formatBinarySize(kibibytes * 1024)) === kibibytes * 1024,

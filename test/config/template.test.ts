@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
@@ -35,12 +35,12 @@ it('the template reflects the answers', () => {
   ]);
 });
 
-it('the template preserves arbitrary answers verbatim', () => {
+it('the template preserves arbitrary answers verbatim', async () => {
   const text = fc.oneof(
     fc.string({ unit: anyCharacter, maxLength: 40 }),
     fc.constantFrom('null', '~', '1e3', '- a', 'a: b', '#', '-', '---', '*a', '...', '-rf', '$(x)'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, text, text, (name, guest, memory, subnet, host) => {
       fc.pre(guest !== '__proto__');
       const config = parse(renderInitialLabYaml({ name, guests: [guest], memory, subnet, host })) as Record<

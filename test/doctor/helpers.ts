@@ -2,7 +2,6 @@ import { collectDoctorFindings } from '../../src/context/diagnosis.ts';
 import type { Finding } from '../../src/doctor/checks/check.ts';
 import { diagnoseFindings } from '../../src/doctor/run-checks.ts';
 import type { Host, HostPool } from '../../src/model/host.ts';
-import type { Lab } from '../../src/config/lab.ts';
 import { lab as debianLab, type TestWorld } from '../simulator/world.ts';
 
 /** Overrides for one simulated host: stdout by command prefix, and file contents by path. */
@@ -46,7 +45,7 @@ export function stubHostResponses(hosts: HostPool, stubs: Readonly<Record<string
 export async function diagnoseWorld(
   { hosts, lab: worldLab = debianLab }: Pick<TestWorld, 'hosts'> & Partial<TestWorld>,
   stubs: Readonly<Record<string, HostStubs>> = {},
-  lab: Lab = worldLab,
+  lab = worldLab,
 ) {
   const findings = await collectDoctorFindings({ lab, hosts: stubHostResponses(hosts, stubs) });
   const diagnosis = diagnoseFindings(findings);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applyChange } from '../../src/engine/apply.ts';
 import { executeDryRun, executeRun } from '../../src/engine/scheduler.ts';
@@ -57,7 +57,7 @@ const graphs = fc
 
 test('up applies every step in dependency order, and a second run changes nothing', async () => {
   await fc.assert(
-    fc.asyncProperty(graphs, async (graph) => {
+    fc.property(graphs, async (graph) => {
       const first = createEngineHarness(graph);
       expect(await executeRun(first.options)).toMatchObject({ changed: graph.length, failed: 0 });
       const second = createEngineHarness(graph, first.files);
@@ -84,7 +84,7 @@ test('a step waits for earlier steps even if a chapter between them is skipped',
 
 test('a dry run writes nothing and shows the bytes that up writes, even for interdependent files', async () => {
   await fc.assert(
-    fc.asyncProperty(graphs, fc.nat({ max: 11 }), async (graph, existingCount) => {
+    fc.property(graphs, fc.nat({ max: 11 }), async (graph, existingCount) => {
       // A partly provisioned world: the first few files exist, and one of them is corrupt.
       const complete = createEngineHarness(graph);
       await executeRun(complete.options);

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type ClusterConfInput, renderClusterConf } from '../../src/formats/cluster-conf.ts';
 
@@ -77,9 +77,9 @@ describe.skipIf(skipReason)("cman's schema", () => {
     expect(validate('<cluster name="a" config_version="1"/>')).toContain('clusternodes');
   });
 
-  test('accepts every rendered file', () => {
+  test('accepts every rendered file', async () => {
     const validate = createValidator();
-    fc.assert(
+    await fc.assert(
       fc.property(input, (config) => {
         expect(validate(renderClusterConf(config))).toBeUndefined();
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   type ClusterConfInput,
@@ -183,7 +183,7 @@ describe('the next cluster.conf', () => {
     expect(shrunk).toContain('service name="web"');
   });
 
-  test('never has a lower config_version, and is final once it is on all nodes', () => {
+  test('never has a lower config_version, and is final once it is on all nodes', async () => {
     const configArbitrary = fc.record({
       token: fc.integer({ min: 1000, max: 1002 }),
       version: fc.integer({ min: 1, max: 50 }),
@@ -193,7 +193,7 @@ describe('the next cluster.conf', () => {
       maxLength: 4,
       selector: ({ version }) => version,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(distinct, fc.integer({ min: 1, max: 60 }), (existing, initialVersion) => {
         const texts = existing.map(({ token, version }) => renderVersion(version, { token }));
         const input = { ...desired, token: 1000 };
@@ -207,7 +207,7 @@ describe('the next cluster.conf', () => {
   });
 });
 
-test('arbitrary text throws only InvalidInputError', () => {
+test('arbitrary text throws only InvalidInputError', async () => {
   const mutatedText = fc
     .tuple(
       fc.constantFrom(dom0Text, guestsText),
@@ -224,7 +224,7 @@ test('arbitrary text throws only InvalidInputError', () => {
     fc.string({ unit: anyCharacter }),
     fc.string({ unit: fc.constantFrom(...Array.from('<cluster/>="&; ![]-?\n')) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(anyText, (text) => {
       try {
         parseClusterConf(text, 'f');

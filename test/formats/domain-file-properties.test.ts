@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   type DomainEdits,
@@ -92,7 +92,7 @@ const unrelatedLines = fc
   .array(unrelatedLine, { maxLength: 4 })
   .map((lines) => lines.map((line) => `${line}\n`).join(''));
 
-test('the text around an edited value is preserved byte for byte', () => {
+test('the text around an edited value is preserved byte for byte', async () => {
   const around = fc.record({
     head: fc.tuple(unrelatedLines, fc.constantFrom('', '\t')).map((parts) => parts.join('')),
     equals,
@@ -107,7 +107,7 @@ test('the text around an edited value is preserved byte for byte', () => {
     fc.array(stringValue, { maxLength: 3 }).map((disk): DomainEdits => ({ disk })),
     fc.nat().map((memory): DomainEdits => ({ memory })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(around, desired, ({ head, equals: sign, old, tail, crlf }, edit) => {
       const [key = ''] = Object.keys(edit);
       // The surrounding text is determined without our parser.
@@ -128,8 +128,8 @@ test('the text around an edited value is preserved byte for byte', () => {
   );
 });
 
-test('setting the existing values leaves a file byte-identical', () => {
-  fc.assert(
+test('setting the existing values leaves a file byte-identical', async () => {
+  await fc.assert(
     fc.property(domainFile, fc.boolean(), (text, annotate) => {
       const existingValues = [...parseValues(text)].filter(([key, value]) => {
         if (key === 'disk' || key === 'vif') return Array.isArray(value);
@@ -143,7 +143,7 @@ test('setting the existing values leaves a file byte-identical', () => {
   );
 });
 
-test('only values computed by Python are rejected, with their line number', () => {
+test('only values computed by Python are rejected, with their line number', async () => {
   const code = fc.constantFrom(
     ['disk = [ "a%d" % n for n in x ]', 0],
     ['if x:\n  disk = []', 1],
@@ -153,7 +153,7 @@ test('only values computed by Python are rejected, with their line number', () =
     ['disk = other = []', 0],
     ['disk, vif = [], []', 0],
   ) as fc.Arbitrary<readonly [string, number]>;
-  fc.assert(
+  await fc.assert(
     fc.property(unrelatedLines, code, unrelatedLines, (head, [python, line], tail) => {
       const text = `${head}disk = [ "a" ]\n${python}\n${tail}`;
       const edit = (edits: DomainEdits) => editDomainFile(text, edits, options(false));
@@ -165,16 +165,16 @@ test('only values computed by Python are rejected, with their line number', () =
   );
 });
 
-test('generated files are really edited, not refused', () => {
-  const samples = fc.sample(fc.tuple(domainFile, edits), { numRuns: 500, seed: 7 });
+test('generated files are really edited, not refused', async () => {
+  const samples = await fc.sample(fc.tuple(domainFile, edits), { numRuns: 500, seed: 7 });
   const accepted = samples.filter(
     ([text, desired]) => unlessRejected(() => editDomainFile(text, desired, options(false))) !== undefined,
   );
   expect(accepted.length).toBeGreaterThan(400);
 });
 
-test('an edited file contains the requested values', () => {
-  fc.assert(
+test('an edited file contains the requested values', async () => {
+  await fc.assert(
     fc.property(domainFile, edits, fc.boolean(), (text, desired, annotate) => {
       const edited = unlessRejected(() => editDomainFile(text, desired, options(annotate)));
       if (edited === undefined) return;
@@ -185,8 +185,8 @@ test('an edited file contains the requested values', () => {
   );
 });
 
-test('other assignments keep their values, and annotation only adds comments and new lines', () => {
-  fc.assert(
+test('other assignments keep their values, and annotation only adds comments and new lines', async () => {
+  await fc.assert(
     fc.property(domainFile, edits, (text, desired) => {
       const edited = unlessRejected(() => editDomainFile(text, desired, options(true)));
       if (edited === undefined) return;
@@ -219,8 +219,8 @@ const fuzz = fc.oneof(
     }),
 );
 
-test('arbitrary text is either edited idempotently or rejected with InvalidInputError', () => {
-  fc.assert(
+test('arbitrary text is either edited idempotently or rejected with InvalidInputError', async () => {
+  await fc.assert(
     fc.property(fuzz, edits, fc.boolean(), (text, desired, annotate) => {
       const once = unlessRejected(() => editDomainFile(text, desired, options(annotate)));
       if (once !== undefined) expect(editDomainFile(once, desired, options(annotate))).toBe(once);
@@ -239,13 +239,13 @@ test('arbitrary text is either edited idempotently or rejected with InvalidInput
   );
 });
 
-test('arbitrary edits throw only InvalidInputError', () => {
+test('arbitrary edits throw only InvalidInputError', async () => {
   const anyEdits = fc.record({
     name: fc.string({ unit: anyCharacter }),
     memory: fc.double(),
     disk: fc.array(fc.string({ unit: anyCharacter })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(domainFile, anyEdits, (text, desired) => {
       unlessRejected(() => editDomainFile(text, desired, options(true)));
     }),

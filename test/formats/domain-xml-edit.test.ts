@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseDomainXml } from '../../src/formats/domain-facts.ts';
 import { editDomainXml, type DomainXmlEdits, addDomainOwnershipMarker } from '../../src/formats/domain-xml.ts';
@@ -160,7 +160,7 @@ test('editing is idempotent', () => {
   }
 });
 
-test('only the name changes, whatever else the domain has', () => {
+test('only the name changes, whatever else the domain has', async () => {
   const text = fc.string({ unit: fc.constantFrom(...Array.from('ab \r\n\t\'"é😀;#=/>')) });
   const other = fc.oneof(
     text.map((inner) => `<!--${inner}-->`),
@@ -168,7 +168,7 @@ test('only the name changes, whatever else the domain has', () => {
     text.map((inner) => `<x  y = '${inner.replaceAll("'", '')}'\n/>`),
     text.map((inner) => `<![CDATA[<name>${inner}</name>]]>`),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(other), fc.array(other), fc.constantFrom('', ' \r\n'), (head, tail, gap) => {
       const before = `<!-- <name>x</name> -->${gap}<domain type = "kvm">${head.join(gap)}<name>`;
       const after = `</name >${tail.join(gap)}</domain>\n`;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseDomainXml } from '../../src/formats/domain-facts.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
@@ -84,8 +84,8 @@ describe('reading', () => {
     expect(() => parseDomainXml(xml)).toThrow(message);
   });
 
-  test('malformed XML throws only InvalidInputError', () => {
-    fc.assert(
+  test('malformed XML throws only InvalidInputError', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: dumped.length }), fc.nat({ max: 20 }), fc.string(), (offset, length, inserted) => {
         try {
           parseDomainXml(dumped.slice(0, offset) + inserted + dumped.slice(offset + length));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type DiskSpec, isDiskReadOnly, parseDiskOption } from '../../src/formats/disk-spec.ts';
 import { parseVifOption, renderVifSpec } from '../../src/formats/vif-spec.ts';
@@ -50,9 +50,9 @@ describe('a disk', () => {
     expect(() => parseDiskOption(text, optionName)).toThrow(`--disk: disk \`${text}\`: ${message}`);
   });
 
-  test('arbitrary text throws only InvalidInputError', () => {
+  test('arbitrary text throws only InvalidInputError', async () => {
     const unit = fc.constantFrom(...Array.from('tap:aio,xvda=wr!\n'), 'target=', 'phy:', ',raw,', ' ');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ unit }), fc.string({ unit: anyCharacter })), (text) => {
         for (const act of [() => parseDiskOption(text, optionName), () => parseVifOption(text, optionName)]) {
           try {

@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { InvalidInputError, LabError } from '../../src/model/errors.ts';
 import { seed, showSeedOnFailure } from '../seed.ts';
 
 /** Runs a property on random cases. */
-export function fuzz<Ts>(name: string, property: fc.IProperty<Ts> | fc.IAsyncProperty<Ts>, numRuns = 25): void {
+export function fuzz<Ts>(name: string, property: fc.Property<Ts>, numRuns = 25): void {
   test(`${name}: ${numRuns} cases`, async (context) => {
     showSeedOnFailure(context);
-    await fc.assert(property as fc.IAsyncProperty<Ts>, { numRuns, seed });
+    await fc.assert(property, { numRuns, seed });
   });
 }
 

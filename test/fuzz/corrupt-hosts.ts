@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import type { Argv, FileReader, Host, HostPool, CommandResult, FileStat } from '../../src/model/host.ts';
 import { mutatedText, mutatedBytes } from './mutations.ts';

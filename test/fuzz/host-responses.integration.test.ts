@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { formatFileDiff } from '../../src/formats/change-output.ts';
@@ -95,7 +95,7 @@ describe.each(worlds)('%s', (_, lab, createWorld) => {
   let recording: Promise<Recorded> | undefined;
   fuzz(
     'plan, status and doctor handle corrupt responses',
-    fc.asyncProperty(anyCorruptions, async (corruptions) => {
+    fc.property(anyCorruptions, async (corruptions) => {
       recording ??= createWorld().then(({ hosts }) => record(lab, hosts));
       const world = await recording;
       const corrupt = createCorrupter([...world.responses.keys()], corruptions);
@@ -124,7 +124,7 @@ describe('up', () => {
   const options = { where: 'simulated', evidenceStore, pause: 5, timeoutScale: async () => 0.002 };
   fuzz(
     'handles corrupt responses',
-    fc.asyncProperty(anyCorruptions, fc.constantFrom(...worlds), async (corruptions, [, lab, createWorld]) => {
+    fc.property(anyCorruptions, fc.constantFrom(...worlds), async (corruptions, [, lab, createWorld]) => {
       const { hosts: real } = await createWorld();
       const { responses } = await record(lab, real);
       const hosts = createCorruptingHosts(real, createCorrupter([...responses.keys()], corruptions));

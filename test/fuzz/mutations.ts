@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyCharacter } from './any-character.ts';
 
 /** Strings that tend to break parsers, shells, terminals and number handling. */

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
 import { parseCibSeconds } from '../../src/drivers/clusters/pacemaker/fencing-checks.ts';
@@ -270,7 +270,7 @@ const malformedJournal = fc
   .map((entries) => entries.map((entry) => `${JSON.stringify(entry)}\n`).join(''));
 fuzz(
   'journal',
-  fc.asyncProperty(
+  fc.property(
     fc.oneof(
       mutatedBytes(lines),
       malformedJournal.map((text) => Buffer.from(text)),

@@ -5,7 +5,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { runLab } from '../cli/in-process.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { seed, showSeedOnFailure } from '../seed.ts';
-import { copyFixture, removeTree } from '../shared-fixtures.ts';
+import { copyFixture } from '../shared-fixtures.ts';
 import { snapshotWorld } from './kill-points.ts';
 
 // Interrupts commands at each of their changes, then runs the command that lab suggests.
@@ -26,7 +26,7 @@ async function resetLab(cwd: string, hypervisor: string): Promise<void> {
     mkdirSync(join(directory, snapshots, 'b'), { recursive: true });
     writeFileSync(join(directory, snapshots, 'b/molly.save'), 'memory');
   };
-  removeTree(cwd);
+  rmSync(cwd, { recursive: true });
   await copyFixture(`${hypervisor} lab with a snapshot`, build, cwd);
 }
 
@@ -45,7 +45,7 @@ async function interrupt(cwd: string, command: string, interruption: string): Pr
   const { code, stderr } = await run(cwd, command, interruption).finally(() => kill.mockRestore());
   if (code === 0) return undefined;
   if (interruption.startsWith('fail')) return stderr;
-  removeTree(cwd);
+  rmSync(cwd, { recursive: true });
   renameSync(copy, cwd);
   // The simulator's lock names this process, which has not really exited.
   rmSync(join(cwd, 'world/busy'), { force: true });

@@ -7,12 +7,27 @@ import { bootJourneyMachine, logIn } from './replay-journey.ts';
  * each one takes.
  */
 
+/** Stands in for the download from nodejs.org, which tests must not contact. It has the same layout. */
+const nodeArchive = '/home/node.tar.gz';
+const moveNodeIntoArchiveScript = `set -e
+cd "$(mktemp -d)"
+mkdir -p node/bin node/lib/node_modules
+cp /usr/local/bin/node node/bin
+mv /home/npm node/lib/node_modules
+for name in npm npx; do ln -s "../lib/node_modules/npm/bin/$name-cli.js" "node/bin/$name"; done
+tar -czf ${nodeArchive} node
+cd /usr/local/bin
+umount node
+rm node npm npx
+dpkg --purge libatomic1`;
+
 let machine: Awaited<ReturnType<typeof bootJourneyMachine>>;
 let terminal: Awaited<ReturnType<typeof logIn>>;
 
 beforeAll(async () => {
   machine = await bootJourneyMachine('trixie');
-  await machine.root('cd /usr/local/bin && umount node && rm node npm npx');
+  const { exitCode, all } = await machine.root(moveNodeIntoArchiveScript);
+  expect(exitCode, all).toBe(0);
   terminal = await logIn(machine, 'first-hour');
 });
 afterAll(async () => {
@@ -44,7 +59,9 @@ async function type(...commands: readonly string[]): Promise<string> {
 test('one command as root and the rest of README lead to a verdict', async () => {
   await type('! command -v node');
 
-  await type(...findCommands('docs/guides/install.md', 'nodejs'), 'cd lab', 'npm ci');
+  const install = findCommands('docs/guides/install.md', 'nodejs');
+  await type(...install.map((command) => command.replace(/https:\/\/nodejs\.org\S+/, `file://${nodeArchive}`)));
+  await type('cd lab', 'npm ci');
   const screen = await type(...findCommands('README.md', 'lab check'));
 
   expect(screen).toMatch(/passed +fails over when node1 loses power +[\d.]+ s +\d+ of \d+/);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import { engines } from '../../package.json';
 import { getLocalMachine } from '../../src/sandbox/machines.ts';
 import { ensureMinimalDebian } from '../real/machine.ts';
 import { defaultRelease } from '../real/release.ts';
@@ -20,7 +21,7 @@ test('examples/github-actions.yml runs its tests in a container that has only De
   const job = (parse(readFileSync('examples/github-actions.yml', 'utf8')) as { jobs: { cluster: Job } }).jobs.cluster;
   // privileged-container.sh creates an equivalent container. lab needs none of the real image's extra packages.
   expect(job.container).toEqual({
-    image: expect.stringMatching(/^node:\d+-bookworm$/),
+    image: `node:${engines.node.replace('>=', '')}-bookworm`,
     options: '--privileged',
     volumes: ['lab:/lab'],
   });

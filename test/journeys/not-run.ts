@@ -3,7 +3,7 @@
  * To exempt an entire block, put a comment above it in the page instead.
  */
 export const notRun: Readonly<Record<string, string>> = {
-  'npm ci && npm test': '.ci/run runs both before installing any packages; node-24.test.ts runs them without root',
+  'npm ci && npm test': '.ci/run runs both before installing any packages; oldest-node.test.ts runs them without root',
   'npm ci': 'would remove the build while other journeys are using it; first-hour runs it before ./lab up',
   'lab fence-test --real frederick --yes': 'test/real/xen/cluster.test.ts runs it',
   'lab prune': 'would remove images that other journeys need; test/real/containers/cache.test.ts runs it',

@@ -30,14 +30,15 @@ const waitForBootScript = `until systemctl is-system-running | grep -E 'running|
  * @returns the parent directory of its root filesystem
  */
 export async function ensureMinimalDebian(release: string): Promise<string> {
-  const directory = join(getLocalMachine().cache, `minimal-${release}`);
+  const directory = join(getLocalMachine().cache, `minimal-${release}-node26`);
   if (existsSync(directory)) return directory;
   const stagingDirectory = `${directory}.new`;
   rmSync(stagingDirectory, { recursive: true, force: true });
   mkdirSync(stagingDirectory, { recursive: true });
   await execa('mmdebstrap', [
     '--variant=minbase',
-    '--include=systemd-sysv,dbus,libpam-systemd,sudo',
+    // Node needs libatomic1.
+    '--include=systemd-sysv,dbus,libpam-systemd,sudo,libatomic1',
     '--dpkgopt=force-unsafe-io',
     `--customize-hook=chroot "$1" systemctl mask ${maskedUnits.join(' ')}`,
     // mmdebstrap copies this machine's hostname. slirp4netns(1) serves DNS at this address.

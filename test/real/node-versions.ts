@@ -3,6 +3,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
+/** The oldest release that conda-forge has among those that `engines` in package.json allows. */
+export const oldestNode = '26.1';
+
 /**
  * Installs a Node version from conda-forge, unless it is cached.
  * @returns the prefix that contains bin/node and bin/npm

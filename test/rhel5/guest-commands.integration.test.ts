@@ -13,7 +13,6 @@ import { applyChange } from '../../src/engine/apply.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
 import waitForPingLossScript from '../../src/experiment/faults/wait-for-ping-loss.sh';
 import signalScript from '../../src/experiment/faults/signal.sh';
-import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
 import { createSetupFileCopy } from '../../src/steps/setup-files.ts';
 import type { CommandChange } from '../../src/model/change.ts';
@@ -139,7 +138,7 @@ describe('experiment/faults/signal.sh', () => {
     const path = join(createTempDirectory(), name);
     symlinkSync('/bin/sleep', path);
     const victim = execa(path, ['600'], { reject: false });
-    await once(victim, 'spawn');
+    await once(victim.nodeChildProcess, 'spawn');
     const kill = () => host.run(sh(signalScript, 'KILL', 'Z', name));
 
     expect(await kill()).toMatchObject({ code: 0 });
@@ -155,7 +154,7 @@ describe('experiment/faults/wait-for-ping-loss.sh', () => {
     ['fails if the guest keeps responding', 0, 1],
   ])('%s', async (_, ignoresPings, code) => {
     const setUp = `ip link set lo up; echo ${ignoresPings} > /proc/sys/net/ipv4/icmp_echo_ignore_all; exec "$@"`;
-    const argv: Argv = sh(setUp, ...channel.wrap(sh(waitForPingLossScript, '127.0.0.1')));
+    const argv = sh(setUp, ...channel.wrap(sh(waitForPingLossScript, '127.0.0.1')));
 
     const { exitCode, stderr } = await execa('unshare', ['--net', ...argv], { reject: false });
 

@@ -35,7 +35,7 @@ test("only the listed source files modify the user's machine directly", () => {
       'experiment/run/run-experiment',
       // These write only to lab's state directory.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
-      ...['experiment/run/recording', 'experiment/programs/test-environment', 'cli/compile-cache'],
+      ...['experiment/run/recording', 'experiment/programs/test-environment'],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { runLab } from '../cli/in-process.ts';
@@ -114,8 +114,7 @@ const sequence = fc.record({
 });
 
 const [firstNumber = 1, lastNumber = firstNumber] = (process.env.LAB_TEST_SEQUENCES ?? '1-6').split('-').map(Number);
-const sequences = fc
-  .sample(sequence, { seed: 1, numRuns: lastNumber, unbiased: true })
+const sequences = (await fc.sample(fc.noBias(sequence), { seed: 1, numRuns: lastNumber }))
   .map((drawn, index) => [index + 1, JSON.stringify(drawn), drawn] as const)
   .slice(firstNumber - 1);
 

@@ -24,7 +24,7 @@ const formatChange = (change: Change) =>
 export async function planChanges(
   id: string,
   files: Readonly<Record<string, string>>,
-  steps: readonly Step<Task>[] = sandboxSteps,
+  steps = sandboxSteps,
   modified: Readonly<Record<string, number>> = {},
 ): Promise<readonly string[]> {
   const host: Partial<HostReader> = {

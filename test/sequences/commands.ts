@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { buildLabConfig, type LabConfig } from '../rules/lab-files.ts';
 import { expectConvergence, mustRun } from './convergence.ts';
 import { anyEdit, anyGuest, guestNames } from './edits.ts';

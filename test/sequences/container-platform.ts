@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CliResult } from '../cli/process.ts';
 import { buildLabConfig, type LabConfig } from '../rules/lab-files.ts';
 import { labEdits } from './edits.ts';

@@ -1,4 +1,4 @@
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import type { CliResult } from '../cli/process.ts';
 import type { LabConfig } from '../rules/lab-files.ts';
 

@@ -1,7 +1,8 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { getErrorMessage } from '../../src/model/errors.ts';
 import { seed as firstSeed } from '../seed.ts';
 import { anyCommand, labCommand, type SequenceCommand } from './commands.ts';
 import { expectConvergence, expectFencingWorks } from './convergence.ts';
@@ -52,7 +53,7 @@ export async function runSequence(platform: Platform, seed: number, shrinkMs: nu
   const first = fc.option(fc.constant(labCommand(['up'])), { freq: 4, nil: undefined });
   const commands = fc.commands([anyCommand(platform)], { maxCommands, size: 'max' });
   let failedAt = Infinity;
-  const property = fc.asyncProperty(first, commands, async (up, others) => {
+  const property = fc.property(first, commands, async (up, others) => {
     if (performance.now() > failedAt + shrinkMs) return;
     const count = await runCommands(platform, [...(up ? [up] : []), ...others]).catch((error: unknown) => {
       failedAt = Math.min(failedAt, performance.now());
@@ -60,11 +61,12 @@ export async function runSequence(platform: Platform, seed: number, shrinkMs: nu
     });
     if (failedAt === Infinity) process.stdout.write(`  seed ${seed}: ${count} commands\n`);
   });
-  const { failed, errorInstance } = await fc.check(property, { seed, numRuns: 1, unbiased: true });
-  if (!failed) return;
-  const message = errorInstance instanceof Error ? errorInstance.message : String(errorInstance);
-  const report = `${message}\nTo repeat this test: LAB_SEED=${seed} LAB_TEST_SEQUENCE_COUNT=1`;
-  // Vitest shows errors only after the last sequence.
-  process.stdout.write(`  seed ${seed} failed: ${report}\n`);
-  throw new Error(report);
+  await fc.assert(property, { seed, numRuns: 1, plugins: [fc.unbiased()] }).catch((error: unknown) => {
+    // The cause is the error of the shortest failing sequence.
+    const message = getErrorMessage((error as Error).cause ?? error);
+    const report = `${message}\nTo repeat this test: LAB_SEED=${seed} LAB_TEST_SEQUENCE_COUNT=1`;
+    // Vitest shows errors only after the last sequence.
+    process.stdout.write(`  seed ${seed} failed: ${report}\n`);
+    throw new Error(report);
+  });
 }

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -14,11 +14,11 @@ import type { HostReaders } from '../../src/model/step.ts';
 import type { Guest, Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
-import { copyFixture, removeTree } from '../shared-fixtures.ts';
+import { copyFixture } from '../shared-fixtures.ts';
 import type { SimulatorState } from '../../src/simulator/state.ts';
 import { runToExit } from '../../src/util/run-or-throw.ts';
 
-export const lab: Lab = parseLab(
+export const lab = parseLab(
   'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}',
   'the lab of the tests',
 );
@@ -90,7 +90,7 @@ export function openWorld(directory: string, bootTime = 40, desired = lab): Test
 
 async function createTestDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'lab-world-'));
-  onTestFinished(() => removeTree(directory));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { parseOwnershipMarker } from '../../formats/ownership-marker.ts';
-import { type BasicChange, type Change, decodeText, type NewFileChange } from '../../model/change.ts';
+import { type BasicChange, decodeText, type NewFileChange } from '../../model/change.ts';
 import type { DryRunFacts, StepEvent } from '../../model/event.ts';
 import type { HostName } from '../../model/host.ts';
 import { getWorkDirectoryPath } from '../../model/marker.ts';
@@ -87,7 +87,7 @@ export function parseServiceCommand([program, ...args]: readonly string[]) {
 function expandNewFile(file: NewFileChange): readonly BasicChange[] {
   const changes = file
     .write(file.path)
-    .flatMap((change: Change) => (change.is === 'new' ? expandNewFile(change) : { ...change, partOf: file }));
+    .flatMap((change) => (change.is === 'new' ? expandNewFile(change) : { ...change, partOf: file }));
   const last = changes.at(-1);
   if (!last || last.is === 'wait' || file.destroys === undefined) return changes;
   return [...changes.slice(0, -1), { ...last, destroys: file.destroys }];

@@ -56,10 +56,10 @@ export async function runUserProgram(
   const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
   const abortSignals = signal ? [timeout, signal] : [timeout];
   for (const abortSignal of abortSignals) abortSignal.addEventListener('abort', kill);
-  child.once('exit', kill);
+  child.nodeChildProcess.once('exit', kill);
   // A process outside the group may hold the pipes open. An SSH control master does so until its remote command
   // exits.
-  onOutputEnd(child, () => streams.forEach((stream) => stream.destroy()));
+  onOutputEnd(child.nodeChildProcess, () => streams.forEach((stream) => stream.destroy()));
   const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
   assertNotInterrupted({ signal });

@@ -38,7 +38,7 @@ export function generateRsaKeyPair(
   bits: number,
 ): { readonly privateKeyText: string; readonly publicKey: string } {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: Math.min(bits, 512) });
-  const privateKeyText = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
+  const privateKeyText = privateKey.export({ type: 'pkcs1', format: 'pem' });
   return { privateKeyText, publicKey: `ssh-rsa ${deriveRsaPublicKey(privateKeyText)} ${comment}\n` };
 }
 

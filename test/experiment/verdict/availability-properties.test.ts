@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { seed, showSeedOnFailure } from '../../seed.ts';
 import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
@@ -41,7 +41,7 @@ function getTrueFigures({ streams }: ServiceTruth) {
   };
 }
 
-test('the figures match the truth', () => {
+test('the figures match the truth', async () => {
   const property = fc.property(generateService(), (service) => {
     const { longestMs, totalMs, errorMs, totalErrorMs } = getTrueFigures(service);
 
@@ -50,20 +50,20 @@ test('the figures match the truth', () => {
     expect(Math.abs(downtimeMs - longestMs)).toBeLessThanOrEqual(errorMs);
     expect(Math.abs(totalDowntimeMs - totalMs)).toBeLessThanOrEqual(totalErrorMs);
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });
 
-test('a service fails exactly if it was down for longer than the limit', () => {
+test('a service fails exactly if it was down for longer than the limit', async () => {
   const property = fc.property(generateService(), (service) => {
     const { longestMs, errorMs } = getTrueFigures(service);
     fc.pre(Math.abs(longestMs - limitMs) > errorMs);
 
     expect(failsCheck(buildGeneratedHistory(service))).toBe(longestMs > limitMs);
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });
 
-test('making a request fail never improves the verdict or shortens the downtime', () => {
+test('making a request fail never improves the verdict or shortens the downtime', async () => {
   const clusters = fc.constantFrom<HistoryOverrides>({}, { fences: false }, { rule: { reaction: 'may-move' } });
   // Failures that are far enough apart to be on the edge of steadiness, and go on for about as long as the limit.
   const failures = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 8, maxLength: 16 });
@@ -85,10 +85,10 @@ test('making a request fail never improves the verdict or shortens the downtime'
       expect(after.downtimeMs).toBeGreaterThanOrEqual(before.downtimeMs);
     }
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });
 
-test('adding a healthy stream changes neither the verdict nor the downtime', () => {
+test('adding a healthy stream changes neither the verdict nor the downtime', async () => {
   const property = fc.property(generateService(1), generateStream(0), (service, healthy) => {
     const judge = (streams: readonly StreamTruth[]) => {
       const history = buildGeneratedHistory({ ...service, streams });
@@ -98,10 +98,10 @@ test('adding a healthy stream changes neither the verdict nor the downtime', () 
 
     expect(judge([...service.streams, healthy])).toEqual(judge(service.streams));
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });
 
-test('one history gets one verdict from lab check, lab fault random and lab test', () => {
+test('one history gets one verdict from lab check, lab fault random and lab test', async () => {
   const accepted = fc.subarray([exempt('downtime'), exempt('failing-requests')]);
   const property = fc.property(generateService(), fc.boolean(), accepted, (service, fences, exemptions) => {
     const history = buildGeneratedHistory({ ...service, source: 'clients' }, undefined, { fences });
@@ -114,5 +114,5 @@ test('one history gets one verdict from lab check, lab fault random and lab test
     expect(summarizeHistory(history, policy, getScenarioName('power', fences)).verdict !== 'passed').toBe(fails);
     expect(summarizeHistory(withoutFaults, policy).verdict !== 'passed').toBe(fails);
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });

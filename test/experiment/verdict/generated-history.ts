@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { TimedRequest } from '../../../src/experiment/history/requests.ts';
 import type { HistoryOverrides } from './scripted-history.ts';
 import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';

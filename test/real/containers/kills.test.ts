@@ -1,5 +1,5 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
 import { getLocalMachine } from '../../../src/sandbox/machines.ts';
@@ -29,7 +29,7 @@ vi.hoisted(() => {
 
 const victims = ['lab up', 'the sandbox', 'lab up', 'the sandbox'] as const;
 /** When to kill each victim, as a percentage of an undisturbed run's duration. */
-const percentages = fc.sample(fc.noBias(fc.integer({ min: 1, max: 60 })), { seed, numRuns: victims.length });
+const percentages = await fc.sample(fc.noBias(fc.integer({ min: 1, max: 60 })), { seed, numRuns: victims.length });
 const plan = percentages.map((at, index) => ({ victim: victims[index], at }));
 
 const up = ['up', '--yes', '--file', file];

@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { devDependencies } from '../../../package.json';
 import { listTemplateFiles, templates } from '../../../src/config/templates.ts';
-import { installNode } from '../node-versions.ts';
+import { installNode, oldestNode } from '../node-versions.ts';
 import { createProject } from '../project.ts';
 
 /* The packed package in an empty project, with a real guest. The other packages come from the user's registry. */
@@ -38,8 +38,8 @@ export const wrong: number = new InvalidInputError([]).message;
 `;
 
 const setups = [
-  { manager: 'npm', version: '20.19', runners: ['vitest', 'node'] },
-  { manager: 'pnpm', version: '24', runners: ['jest'] },
+  { manager: 'npm', version: oldestNode, runners: ['vitest', 'node'] },
+  { manager: 'pnpm', version: '26', runners: ['jest'] },
 ] as const;
 
 describe.for(setups)('installed by $manager, on Node $version', ({ manager, version, runners }) => {
@@ -67,10 +67,10 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
     await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', join(directory, 'packed')]);
     write('package.json', '{ "private": true }');
     write('lab.yaml', 'name: packed\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\n');
-    const dependencies = (['vitest', 'typescript', '@types/node'] as const).map(
+    const dependencies = (['vitest', '@typescript/native', '@types/node'] as const).map(
       (name) => `${name}@${devDependencies[name]}`,
     );
-    const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@10 add';
+    const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@12 add';
     await runShell(`${add} --prefer-offline ./packed/*.tgz jest@30 @types/fs-extra ${dependencies.join(' ')}`);
   });
 

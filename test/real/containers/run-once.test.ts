@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { hasExited } from '../../../src/hosts/programs.ts';
 import { createProject } from '../project.ts';
 
 /* `cluster.bootstrap` and `setup.run` through kills, reboots and edits. test/steps/bootstrap.test.ts has the edits. */
@@ -122,7 +123,7 @@ describe.for(['SIGKILL', 'SIGTERM'] as const)('the postgresql template, after %s
 
     for (const gate of gates) {
       const running = project.start('up');
-      const isOver = () => project.inGuest('db1', `ls ${gate}.reached`).then(Boolean, () => running.exitCode !== null);
+      const isOver = () => project.inGuest('db1', `ls ${gate}.reached`).then(Boolean, () => hasExited(running));
       await expect.poll(isOver, pollOptions).toBe(true);
       const wasRunning = running.kill(signal);
       expect(wasRunning, (await running).all).toBe(true);

@@ -107,7 +107,7 @@ async function run(mode: string, words: readonly string[], { codes = [0], until 
   let output = '';
   child.all.on('data', (chunk) => {
     output += String(chunk);
-    if (!until?.test(output) || child.killed) return;
+    if (!until?.test(output) || child.nodeChildProcess.killed) return;
     child.kill();
   });
   const { exitCode, all, stdout } = await child;

@@ -16,6 +16,7 @@ export async function populateDom0(): Promise<void> {
   await installPackages('busybox-static');
   copyFileSync('/bin/busybox', join(payload, 'busybox'));
   copyFileSync(process.execPath, join(payload, 'node'));
+  copyFileSync('/usr/lib/x86_64-linux-gnu/libatomic.so.1', join(payload, 'libatomic.so.1'));
   await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', payload, '.', './node_modules/zx']);
   const unpack = `cd $(mktemp -d) && tar -x && ${quoteArgv(['sh', '-c', moveIn])}`;
   await execa('tar', ['-c', '.'], { cwd: payload, buffer: false }).pipe(

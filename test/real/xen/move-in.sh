@@ -1,9 +1,11 @@
 #!/bin/sh
-# Usage: move-in.sh, in a directory with node, busybox and the lab and zx npm tarballs
+# Usage: move-in.sh, in a directory with node, its libatomic, busybox and the lab and zx npm tarballs
 # Sets up a dom0 that is already in use: xenbr0 is on a LAN, and dom0 pings the guest `mail` every second.
 # dom0 forwards packets, and its guests are routed by default. Also installs lab.
 set -e
 mv node /usr/local/bin/node
+mv libatomic.so.1 /usr/local/lib
+ldconfig
 for package in cluster-lab zx; do
   mkdir -p "/usr/local/lib/node_modules/$package"
   tar -xzf "$package"-*.tgz --strip-components=1 -C "/usr/local/lib/node_modules/$package"

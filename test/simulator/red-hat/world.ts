@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { hash } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,7 +16,7 @@ import type { Argv } from '../../../src/model/host.ts';
 import type { Lab } from '../../../src/config/lab.ts';
 import { getHostPaths } from '../../../src/config/paths.ts';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import { copyFixture, removeTree } from '../../shared-fixtures.ts';
+import { copyFixture } from '../../shared-fixtures.ts';
 import { runToExit } from '../../../src/util/run-or-throw.ts';
 
 const parseLabCached = memoize((text) => parseLab(text, 'the lab of the tests'));
@@ -91,7 +92,7 @@ export function openWorld(directory: string, bootTime = 40, lab = getCookbookLab
 
 async function createTestDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'lab-xm-'));
-  onTestFinished(() => removeTree(directory));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   return directory;
 }
 

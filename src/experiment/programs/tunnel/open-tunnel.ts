@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import type { LabContext } from '../../../context/context.ts';
-import { startProgram, unrefChildProcess } from '../../../hosts/programs.ts';
+import { hasExited, startProgram, unrefChildProcess } from '../../../hosts/programs.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toInlineScript } from '../../../model/sh.ts';
@@ -63,8 +63,7 @@ export async function openTunnel(context: LabContext, hostsPath: string): Promis
   const namespaces = [...(user.length > 0 ? ['--user', '--preserve-credentials'] : []), '--net', '--mount', '--wd'];
   return {
     wrap(argv) {
-      if (child.exitCode !== null || child.signalCode !== null)
-        throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
+      if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
       return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...argv];
     },
     close: () => child.stdin.end(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   parseXmList,
@@ -105,12 +105,12 @@ describe('xm list --long', () => {
   );
 });
 
-test('never throws on arbitrary input', () => {
+test('never throws on arbitrary input', async () => {
   const arbitraryText = fc.oneof(
     fc.string({ unit: anyCharacter }),
     fc.string({ unit: fc.constantFrom('(', ')', 'domain', 'name', 'device', 'vif', 'mac', ' ', "'", '"', '\\', '\n') }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryText, (text) => {
       for (const { name } of parseXmLongList(`${text}${longListOutput}`)) expect(typeof name).toBe('string');
       parseXmList(`Name ID Mem VCPUs State Time(s)\n${text}`);
