@@ -70,7 +70,8 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
     const dependencies = (['vitest', '@typescript/native', '@types/node'] as const).map(
       (name) => `${name}@${devDependencies[name]}`,
     );
-    const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@12 add';
+    // pnpm fails unless each install script is approved. This one belongs to a dependency of Jest.
+    const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@12 add --allow-build=@parcel/watcher';
     await runShell(`${add} --prefer-offline ./packed/*.tgz jest@30 @types/fs-extra ${dependencies.join(' ')}`);
   });
 
