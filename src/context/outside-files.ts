@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { listLabImages, isDevicePath, type Lab } from '../config/lab.ts';
@@ -7,6 +7,7 @@ import type { Journal } from '../engine/journal.ts';
 import { type SelectedLab, getLabFilePath } from '../labs/find-lab.ts';
 import { approvalsFilePath } from '../labs/registry.ts';
 import { getSshLogin, parseHostLocation, formatLabLocation } from '../labs/host-location.ts';
+import { createDirectory } from '../util/create-directory.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import { confirmOrThrow } from './confirm.ts';
 import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelectionFlags } from './session.ts';
@@ -99,7 +100,7 @@ export async function recordApprovals(
   subjects: readonly string[],
 ): Promise<void> {
   const path = approvalsFilePath(journal);
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  createDirectory(dirname(path), 0o700);
   await appendFile(path, subjects.map((subject) => `${formatApproval(session, subject)}\n`).join(''), { mode: 0o600 });
 }
 

@@ -1,8 +1,9 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { appendFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
 import { getErrorMessage } from '../model/errors.ts';
+import { createDirectory } from '../util/create-directory.ts';
 import type { Evidence } from '../model/step.ts';
 import { maskSecretsInData } from '../model/secrets.ts';
 
@@ -89,7 +90,7 @@ export class Journal {
     );
     const newPath = `${this.path}.new`;
     await this.#write(async () => {
-      mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 });
+      createDirectory(dirname(this.path), 0o700);
       await rm(newPath, { force: true });
       await writeFile(newPath, [...latestEvidence.values()].map(serializeEntry).join(''), {
         flag: 'wx',

@@ -1,9 +1,10 @@
 import { hash } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { rename, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { Lab } from '../config/lab.ts';
+import { createDirectory } from '../util/create-directory.ts';
 import { getLabStateDirectory } from '../sandbox/machines.ts';
 import { formatLabLocation } from './host-location.ts';
 
@@ -157,7 +158,7 @@ function readEntries<T>(directory: string, schema: z.ZodType<T>): readonly T[] {
  */
 export async function writeRegistryEntry(path: string, entry: LabRegistryEntry | MachineRegistryEntry): Promise<void> {
   const tempPath = `${path}.${process.pid}`;
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  createDirectory(dirname(path), 0o700);
   try {
     await writeFile(tempPath, `${JSON.stringify(entry)}\n`, { mode: 0o600 });
     await rename(tempPath, path);

@@ -1,7 +1,8 @@
-import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { LabError } from '../model/errors.ts';
+import { createDirectory } from './create-directory.ts';
 
 /** Returns the UID that root maps to. Unprivileged tests run as namespace root but share /tmp with real root. */
 function readOuterUid(): string {
@@ -32,9 +33,9 @@ export function createPrivateTempDirectory(): string {
   const name = `lab-${uid === 0 ? readOuterUid() : uid}`;
   const candidates = [join(tmpdir(), name), join(homedir(), '.cache', name)];
   for (const directory of candidates) {
-    mkdirSync(dirname(directory), { recursive: true, mode: 0o700 });
+    createDirectory(dirname(directory), 0o700);
     if (!isSafeParent(realpathSync(dirname(directory)))) continue;
-    if (!lstatSync(directory, { throwIfNoEntry: false })) mkdirSync(directory, { recursive: true, mode: 0o700 });
+    if (!lstatSync(directory, { throwIfNoEntry: false })) createDirectory(directory, 0o700);
     const stats = lstatSync(directory);
     if (stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0) return directory;
   }
