@@ -99,6 +99,44 @@ To resume: lab up`);
     expect(await text()).not.toContain('●');
   });
 
+  it.each([
+    ['change', '✔ 1 Later · 1 changed'],
+    ['failed', '✖ 1 Later · 1 failed'],
+  ] as const)(
+    'shows a chapter that finishes early with its outcome (%s), and keeps its place',
+    async (verdict, line) => {
+      const [slow, quick] = [createStepInfo('0', 'slow', 'Slow'), createStepInfo('1', 'quick', 'Quick')];
+      const chapters = [
+        { id: '0', title: 'Earlier', steps: [slow] },
+        { id: '1', title: 'Later', steps: [quick] },
+      ];
+      const { reporter, text } = createTerminalReporter();
+      reporter.emit(createOutlineEvent(false, chapters));
+
+      reporter.emit(createStepEvent(quick, verdict));
+      await expect.poll(text, waitOptions).toBe(`◼ 0 Earlier · 1 to go\n${line}`);
+      reporter.emit(createStepEvent(slow, 'change'));
+      await reporter.end();
+
+      expect(await text()).toContain(`✔ 0 Earlier · 1 changed\n${line}\n`);
+    },
+  );
+
+  it('keeps chapters in order when they end at once with different outcomes', async () => {
+    const verdicts = ['failed', 'change', undefined, 'change', 'failed', undefined, 'failed'] as const;
+    const chapters = verdicts.map((_, n) => ({ id: `${n}`, title: 'C', steps: [createStepInfo(`${n}`, 'step', 'S')] }));
+    const steps = chapters.flatMap((chapter) => chapter.steps);
+    const events = steps.flatMap((step, n) => (verdicts[n] ? createStepEvent(step, verdicts[n]) : []));
+    const { reporter, text } = createTerminalReporter();
+    reporter.emit(createOutlineEvent(false, chapters));
+    await expect.poll(text, waitOptions).toContain('◼ 6');
+
+    for (const event of events) reporter.emit(event);
+    await reporter.end();
+
+    expect((await text()).match(/^[✔✖↓] \d/gm)).toEqual(['✖ 0', '✔ 1', '↓ 2', '✔ 3', '✖ 4', '↓ 5', '✖ 6']);
+  });
+
   it('closes if the run aborted or never started', async () => {
     expect(
       await renderEvents([createOutlineEvent(), createStepEvent(clone, 'change'), createStepEvent(other, 'met')]),

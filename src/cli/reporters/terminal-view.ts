@@ -6,13 +6,16 @@ import { type RunTracker, getStepOutcome } from './summary.ts';
 import { formatElapsed, toPlainText } from '../../util/text.ts';
 import { type OutlinedChapter, formatChapterHeading, type TextStyler, formatStepTitle } from './format.ts';
 
+/** The icons of tasks whose chapter has finished, but which stay open to keep their place. */
+const earlyIcons = new WeakMap<object, string>();
+
 /** A listr2 renderer that skips listr2's own TTY detection. */
 class Renderer extends DefaultRenderer {
   static override nonTTY = true as const;
 
   /** All tasks start at once, so show the spinner only while one of the chapter's steps is running. */
   protected override style(...[task, isOutput]: Parameters<DefaultRenderer['style']>): string {
-    if (task.isStarted() && !task.output) return color.dim(figures.squareSmallFilled);
+    if (task.isStarted() && !task.output) return earlyIcons.get(task) ?? color.dim(figures.squareSmallFilled);
     return super.style(task, isOutput);
   }
 }
@@ -68,6 +71,10 @@ export class TerminalRunView {
     return this.#history.ended.filter(({ chapter, verdict }) => chapter === id && verdict !== 'pending');
   }
 
+  #listFailedSteps(chapter: OutlinedChapter) {
+    return this.#listFinishedSteps(chapter).filter(({ verdict }) => verdict === 'failed');
+  }
+
   #countRemaining(chapter: OutlinedChapter): number {
     return chapter.steps.length - this.#listFinishedSteps(chapter).length;
   }
@@ -80,7 +87,7 @@ export class TerminalRunView {
           this.#open.set(chapter, { task, end });
           this.#draw();
         });
-        const failed = this.#listFinishedSteps(chapter).filter(({ verdict }) => verdict === 'failed');
+        const failed = this.#listFailedSteps(chapter);
         if (failed.length > 0)
           throw new Error(
             failed.map((step) => `Step "${formatStepTitle(step)}" failed after ${formatElapsed(step.ms)}`).join('; '),
@@ -129,10 +136,16 @@ export class TerminalRunView {
     for (const [chapter, { task, end }] of this.#open) {
       // listr2 redraws the whole screen on every assignment, so assign only what has changed.
       if (task.title !== this.#formatTitle(chapter)) task.title = this.#formatTitle(chapter);
-      if (this.#isClosed || this.#countRemaining(chapter) === 0) {
+      const isFinished = this.#countRemaining(chapter) === 0;
+      // listr2 moves a task above all unfinished ones when it ends, so tasks must end in order.
+      if (this.#isClosed || (isFinished && this.#open.keys().next().value === chapter)) {
         this.#open.delete(chapter);
         end();
         continue;
+      }
+      if (isFinished) {
+        const hasFailed = this.#listFailedSteps(chapter).length > 0;
+        earlyIcons.set(task.task, hasFailed ? color.red(figures.cross) : color.green(figures.tick));
       }
       const lines = [...note, ...this.#formatRunningSteps(chapter)].slice(0, freeRows);
       if (((task.output as string | undefined) ?? '') !== lines.join('\n')) task.output = lines.join('\n');
