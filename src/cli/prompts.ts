@@ -1,3 +1,4 @@
+import type { createPromptModule } from 'inquirer';
 import type { Question } from '../context/session.ts';
 import { invalidInput, InterruptedError } from '../model/errors.ts';
 import { escapeControlCharacters } from '../util/text.ts';
@@ -26,22 +27,37 @@ export async function promptForConfirmation(question: Question): Promise<boolean
 
 /** Asks a question on the terminal. The default answer is no. */
 export async function promptYesOrNo(text: string): Promise<boolean> {
-  // Imported lazily: these modules are slow to load and most commands never prompt.
-  const [{ default: inquirer }, { wrapToTerminal }] = await Promise.all([import('inquirer'), import('./layout.ts')]);
+  // Imported lazily: this module is slow to load and most commands never prompt.
+  const { wrapToTerminal } = await import('./layout.ts');
   // inquirer adds a two-column prefix and would wrap in the middle of a word.
   const message = wrapToTerminal('  ', escapeControlCharacters(text), ' (y/N) yes'.length).trimStart();
-  // Keep the prompt visible when stdout is redirected, as in `lab destroy --json > FILE`.
-  const output = createRawStream(process.stdout.isTTY ? process.stdout : process.stderr);
-  const { agrees } = await inquirer
-    .createPromptModule({ output })<{ agrees: boolean }>([{ type: 'confirm', name: 'agrees', message, default: false }])
-    .catch(createPromptErrorHandler('interrupted'));
+  const { agrees } = await runPrompts('interrupted', (prompt) =>
+    prompt<{ agrees: boolean }>([{ type: 'confirm', name: 'agrees', message, default: false }]),
+  );
   return agrees;
 }
 
 /**
- * Returns a rejection handler for inquirer, which intercepts Ctrl-C itself. The handler converts Ctrl-C into an
- * InterruptedError and rethrows other errors.
+ * Runs inquirer prompts on the terminal.
+ * @throws InterruptedError with `interruptedMessage` on Ctrl-C, which inquirer intercepts itself
  */
-export const createPromptErrorHandler = (message: string) => (error: unknown) => {
-  throw error instanceof Error && error.name === 'ExitPromptError' ? new InterruptedError(message) : error;
-};
+export async function runPrompts<T>(
+  interruptedMessage: string,
+  ask: (prompt: ReturnType<typeof createPromptModule<never>>) => Promise<T>,
+): Promise<T> {
+  const { default: inquirer } = await import('inquirer');
+  // Keep the prompt visible when stdout is redirected, as in `lab destroy --json > FILE`.
+  const output = createRawStream(process.stdout.isTTY ? process.stdout : process.stderr);
+  // After Ctrl-Z, readline's own SIGCONT handler pauses stdin, and inquirer never resumes it.
+  const resumeInput = () => process.nextTick(() => process.stdin.resume());
+  process.on('SIGCONT', resumeInput);
+  try {
+    return await ask(inquirer.createPromptModule({ output }));
+  } catch (error) {
+    throw error instanceof Error && error.name === 'ExitPromptError' ? new InterruptedError(interruptedMessage) : error;
+  } finally {
+    process.off('SIGCONT', resumeInput);
+    // readline takes a resumed stdin for paused and leaves it open, which would keep lab from exiting.
+    process.stdin.pause();
+  }
+}

@@ -1,5 +1,4 @@
 import { existsSync, writeFileSync } from 'node:fs';
-import inquirer from 'inquirer';
 import { type Document, parseDocument } from 'yaml';
 import type * as z from 'zod';
 import { type ConfigPatch, isMapping } from '../config/config-patch.ts';
@@ -8,8 +7,7 @@ import { kernelArgumentSchema, pathOrUrlSchema } from '../config/schema/values.t
 import { buildKickstartInstall, buildLanPatch, type MissingSettingsError } from '../context/missing-settings.ts';
 import { describeLanUse } from '../doctor/checks/bridge.ts';
 import { readProgressLine } from './progress-line.ts';
-import { createPromptErrorHandler, promptYesOrNo } from './prompts.ts';
-import { createRawStream } from './terminal.ts';
+import { promptYesOrNo, runPrompts } from './prompts.ts';
 
 /** Prompts until the answer is valid. */
 async function promptForText(message: string, schema: z.ZodType, alternative?: string): Promise<string> {
@@ -17,9 +15,8 @@ async function promptForText(message: string, schema: z.ZodType, alternative?: s
     const issue = text === alternative ? undefined : schema.safeParse(text).error?.issues[0];
     return issue ? `expected ${issue.message}` : true;
   };
-  const prompt = inquirer.createPromptModule({ output: createRawStream(process.stdout) });
-  const { answer } = await prompt<{ answer: string }>([{ type: 'input', name: 'answer', message, validate }]).catch(
-    createPromptErrorHandler('interrupted; nothing was written'),
+  const { answer } = await runPrompts('interrupted; nothing was written', (prompt) =>
+    prompt<{ answer: string }>([{ type: 'input', name: 'answer', message, validate }]),
   );
   return answer;
 }

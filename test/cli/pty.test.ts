@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { createRunningLabCopy, createTempDirectory } from './process.ts';
 import { runOnTerminal } from './run-on-terminal.ts';
@@ -28,4 +30,22 @@ test('Ctrl-C at a prompt exits with 130 and no stack trace', async () => {
   });
   expect(code).toBe(130);
   expect(screen.trimEnd()).toMatch(/\nlab: interrupted$/);
+});
+
+test('a prompt still takes its answer after Ctrl-Z and fg', async () => {
+  const cwd = await createRunningLabCopy();
+  const replies = [
+    { after: '(y/N)', keys: '\x1a' },
+    { after: 'resuming', keys: 'y' },
+    { after: '(y/N) y', keys: '\r' },
+  ];
+  const reply = (screen: string, write: (keys: string) => void) => {
+    if (replies[0] && screen.includes(replies[0].after)) write(replies.shift()?.keys ?? '');
+  };
+  const runAsJob = 'set -m; "$@"; echo resuming; fg; exit';
+
+  const { code, screen } = await runOnTerminal(['destroy', '--host', 'simulated:world'], cwd, reply, runAsJob);
+
+  expect(code, screen).toBe(0);
+  expect(existsSync(join(cwd, 'world/dom0/guests/molly.img'))).toBe(false);
 });

@@ -10,8 +10,7 @@ import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '..
 import { listTemplateFiles, nameLabAfterDirectory, templates } from '../../config/templates.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
-import { createPromptErrorHandler } from '../prompts.ts';
-import { createRawStream } from '../terminal.ts';
+import { runPrompts } from '../prompts.ts';
 import { parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
 
 const helpLines = [
@@ -89,25 +88,19 @@ async function copyTemplate(name: string): Promise<void> {
   );
 }
 
+const interruptedMessage = 'interrupted; nothing was written';
+
 /** Returns the template's name, or undefined if the user would rather answer questions. */
 async function promptForTemplate(): Promise<string | undefined> {
   const choices = [
     ...[...templates].map(([value, { description }]) => ({ name: `${value}: ${description}`, value })),
     { name: 'an empty cluster with your own settings', value: '' },
   ];
-  const prompt = await createPrompt();
-  const { template } = await prompt<{ template: string }>([
-    { type: 'select', name: 'template', message: 'Start from:', choices },
-  ]).catch(handlePromptError);
+  const { template } = await runPrompts(interruptedMessage, (prompt) =>
+    prompt<{ template: string }>([{ type: 'select', name: 'template', message: 'Start from:', choices }]),
+  );
   return template || undefined;
 }
-
-async function createPrompt() {
-  const { default: inquirer } = await import('inquirer');
-  return inquirer.createPromptModule({ output: createRawStream(process.stdout) });
-}
-
-const handlePromptError = createPromptErrorHandler('interrupted; nothing was written');
 
 /**
  * Validates the lab.yaml that the answers would produce.
@@ -155,7 +148,6 @@ const guestKindChoices = [
  * Prompts for each setting. Answers are validated together because, for example, the guests must fit the subnet.
  */
 async function promptForAnswers(): Promise<InitAnswers> {
-  const prompt = await createPrompt();
   const question = (
     name: keyof InitAnswers,
     message: string,
@@ -171,8 +163,8 @@ async function promptForAnswers(): Promise<InitAnswers> {
   // Default to this machine if it is a Xen dom0, otherwise to a local sandbox. Containers always need a sandbox.
   const defaultHost = ({ hypervisor }: RawAnswers) =>
     hypervisor ? 'sandbox' : formatHostLocation(parseHostLocation(undefined, 'here'));
-  try {
-    const answers = await prompt<Required<RawAnswers>>([
+  const answers = await runPrompts(interruptedMessage, (prompt) =>
+    prompt<Required<RawAnswers>>([
       { type: 'select', name: 'hypervisor', message: 'Containers or VMs?', choices: guestKindChoices },
       question('name', 'Cluster name:', name),
       question('guests', 'Number of guests, or a list of guest names:', guests.join(', ')),
@@ -183,9 +175,7 @@ async function promptForAnswers(): Promise<InitAnswers> {
         defaultHost,
       ),
       question('subnet', 'Guest subnet:', subnet),
-    ]);
-    return parseAnswers(answers);
-  } catch (error) {
-    return handlePromptError(error);
-  }
+    ]),
+  );
+  return parseAnswers(answers);
 }
