@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 import { createPrivateTempDirectory } from '../util/private-directory.ts';
 
 try {
-  // The cache holds executable code. Node's default directory may belong to another user.
+  // Use a private directory, because another user could plant code in Node's default one under /tmp.
   module.enableCompileCache(join(createPrivateTempDirectory(), 'compile-cache'));
 } catch {
   // Without a private directory, lab only starts more slowly. A command that needs one reports the error.

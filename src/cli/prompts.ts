@@ -57,7 +57,7 @@ export async function runPrompts<T>(
     throw error instanceof Error && error.name === 'ExitPromptError' ? new InterruptedError(interruptedMessage) : error;
   } finally {
     process.off('SIGCONT', resumeInput);
-    // readline takes a resumed stdin for paused and leaves it open, which would keep lab from exiting.
+    // After `resumeInput`, readline does not pause stdin on close, which would keep lab from exiting.
     process.stdin.pause();
   }
 }

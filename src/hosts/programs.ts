@@ -27,7 +27,7 @@ export type RunningProgram<Own extends Options = object> = ResultPromise<Omit<ty
 export const startProgram = <const Own extends Options = object>([program, ...args]: Argv, options?: Own) =>
   execa(program, args, { ...defaultOptions, ...options }) as unknown as RunningProgram<Own>;
 
-/** A program that was started with any options. */
+/** The part of a `RunningProgram` that does not depend on its options. */
 interface AnyProgram {
   readonly nodeChildProcess: ChildProcess;
 }

@@ -7,7 +7,7 @@ import { bootJourneyMachine, logIn } from './replay-journey.ts';
  * each one takes.
  */
 
-/** Stands in for the download from nodejs.org, which tests must not contact. It has the same layout. */
+/** A local archive with the layout of the official Node tarball, because tests must not contact nodejs.org. */
 const nodeArchive = '/home/node.tar.gz';
 const moveNodeIntoArchiveScript = `set -e
 cd "$(mktemp -d)"

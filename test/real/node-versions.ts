@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-/** The oldest release that conda-forge has among those that `engines` in package.json allows. */
+/** The oldest supported Node version that is available on conda-forge. */
 export const oldestNode = '26.1';
 
 /**

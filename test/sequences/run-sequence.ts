@@ -65,7 +65,7 @@ export async function runSequence(platform: Platform, seed: number, shrinkMs: nu
     // The cause is the error of the shortest failing sequence.
     const message = getErrorMessage((error as Error).cause ?? error);
     const report = `${message}\nTo repeat this test: LAB_SEED=${seed} LAB_TEST_SEQUENCE_COUNT=1`;
-    // Vitest shows errors only after the last sequence.
+    // Print the failure now, because Vitest reports errors only after all sequences have run.
     process.stdout.write(`  seed ${seed} failed: ${report}\n`);
     throw new Error(report);
   });

@@ -74,7 +74,7 @@ const mergeImageSource =
         : 'either "install" or "oci" must be set',
       params: { verbatim: true },
     });
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- zod discards the value after an issue.
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- z.NEVER marks a failed transform.
     return z.NEVER;
   };
 

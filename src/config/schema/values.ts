@@ -232,7 +232,7 @@ export const subnetSchema = z.string({ error: SUBNET_EXPECTED }).transform((inpu
   if (parsed && formatSubnet(parsed) === input) return parsed;
   const hint = parsed && `did you mean ${formatSubnet(parsed)}?`;
   context.addIssue({ code: 'custom', message: SUBNET_EXPECTED, params: { hint } });
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- zod discards the value after an issue.
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- z.NEVER marks a failed transform.
   return z.NEVER;
 });
 
