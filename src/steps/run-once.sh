@@ -12,9 +12,6 @@ append() {
 # The command gets the same signal. This shell runs the handler once the command has ended.
 outcome=failed
 trap 'outcome=$if_cancelled' TERM HUP
-# The signal also ends the readers of stderr, where this shell then prints "Terminated". An empty handler is used
-# because the command would inherit an ignored signal.
-trap : PIPE
 
 mkdir -p "${record%/*}" && append "started $id" || exit
 "$@"

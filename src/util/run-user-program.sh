@@ -37,6 +37,8 @@ copy_until_marker() {
 drain_in_background() {
   # A background job's stdin would be /dev/null, so pass it on explicitly.
   exec 6<&0
+  # The job lasts as long as the daemons, so a shutdown must be able to end it.
+  trap - TERM HUP
   cat <&6 > /dev/null 2>&1 3>&- 4>&- 5>&- &
 }
 
@@ -53,7 +55,9 @@ forward_up_to_limit() {
   copy_up_to_limit || head -c "$limit" > /dev/null
 }
 
+# A filter outlives a signal to the process group, or a handler that prints would be killed by SIGPIPE.
 filter_stream() {
+  trap '' TERM HUP
   copy_then_drain | forward_up_to_limit
 }
 

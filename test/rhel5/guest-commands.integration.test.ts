@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -99,6 +99,31 @@ describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
     });
 
     expect(outcome).toMatchObject({ code: 0, stdout: 'working\n' });
+  });
+
+  test('a command that times out can print in its SIGTERM handler', async () => {
+    const cleaned = join(createTempDirectory(), 'cleaned');
+    const script = `trap 'sleep 1; echo out; echo error >&2; touch ${cleaned}; exit 1' TERM; sleep 600 & wait`;
+
+    const outcome = await host.run(userScriptArgv(script), { timeoutMs: 5000 });
+
+    expect(outcome).toMatchObject({ ending: 'timed-out', stdout: 'out\n' });
+    expect(existsSync(cleaned)).toBe(true);
+  });
+
+  test('the processes that drain a daemon’s output end on SIGTERM, so they do not delay a shutdown', async () => {
+    const script = 'setsid sleep 600 & read -r _ _ _ _ _ session _ < /proc/$$/stat; echo $! $session';
+    const { stdout } = await host.run(userScriptArgv(script));
+    expect(stdout).toMatch(/^\d+ \d+\n$/);
+    const [daemon, session] = stdout.split(' ').map(Number) as [number, number];
+    const isAlive = async (id: number) =>
+      !(await execa('pgrep', ['-s', `${id}`, '-r', 'RSD'], { reject: false })).failed;
+    await expect.poll(() => isAlive(daemon), { timeout: 20_000 }).toBe(true);
+    onTestFinished(() => void process.kill(daemon));
+
+    process.kill(-session, 'SIGTERM');
+
+    await expect.poll(() => isAlive(session), { timeout: 20_000 }).toBe(false);
   });
 });
 
