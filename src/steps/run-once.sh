@@ -10,15 +10,17 @@ append() {
 }
 
 # The command gets the same signal. This shell runs the handler once the command has ended.
-outcome=failed
-trap 'outcome=$if_cancelled' TERM HUP
+is_cancelled=false
+trap 'is_cancelled=true' TERM HUP
 
 mkdir -p "${record%/*}" && append "started $id" || exit
 "$@"
 code=$?
+# A script that survives the signal can exit with 0 although one of its commands was killed, so its outcome is unknown.
+if $is_cancelled && { [ $code = 0 ] || [ "$if_cancelled" = unknown ]; }; then exit $code; fi
 if [ $code = 0 ]; then
   append "$done_line" || exit
-elif [ "$outcome" = failed ]; then
+else
   append "failed $id"
 fi
 exit $code

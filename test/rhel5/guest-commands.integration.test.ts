@@ -139,6 +139,20 @@ describe('steps/run-once.sh', () => {
 
     expect(parseCommandRecord(readFileSync(path, 'utf8'))).toEqual(expected);
   });
+
+  test('a script that times out does not count as done, even if it goes on to exit with 0', async () => {
+    const [path, id] = [join(createTempDirectory(), 'record'), 'a'.repeat(64)];
+    const text = '#!/bin/bash\ntrap : TERM; sleep 600; echo survived';
+    const [change] = planOnceOnlyCommand(path, { id, doneLine: id, text });
+
+    const outcome = await host.run((change as CommandChange).argv, { timeoutMs: 5000 });
+
+    expect(outcome).toMatchObject({ ending: 'timed-out', stdout: 'survived\n' });
+    expect(parseCommandRecord(readFileSync(path, 'utf8'))).toEqual({
+      succeeded: [],
+      unfinished: { id, outcome: 'unknown' },
+    });
+  });
 });
 
 describe('api/relay.pl', () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { killProcessGroup } from '../../src/hosts/programs.ts';
 import { sh } from '../../src/model/sh.ts';
 import runOnceScript from '../../src/steps/run-once.sh';
@@ -12,19 +12,40 @@ import { createTempDirectory } from '../cli/process.ts';
 
 const id = 'a'.repeat(64);
 
-test.each(['failed', 'unknown'])(
-  'a cancelled command is recorded as %s, although the signal also reaches the filters of its output',
-  async (outcome) => {
-    // The handler outlasts a filter that dies. run-once.sh then prints "Terminated".
-    const script = `trap 'sleep 0.5; trap - TERM; kill $$' TERM; echo started; echo started >&2; sleep 600 & wait`;
-    const record = join(createTempDirectory(), 'record');
-    const [shell, ...args] = userScriptArgv(script, sh(runOnceScript, record, id, id, outcome));
-    const command = execa(shell, args, { detached: true, reject: false });
-    await Promise.all([once(command.stdout, 'data'), once(command.stderr, 'data')]);
+/** Announces itself only once it is running, so that it cannot miss the signal. */
+const slowCommand = `sh -c 'echo started; echo started >&2; exec sleep 600'`;
 
-    killProcessGroup(command.pid);
+/** Sends SIGTERM to a script's process group during its `slowCommand`, and returns the record. */
+async function cancel(script: string, ifCancelled = 'failed') {
+  const record = join(createTempDirectory(), 'record');
+  const [shell, ...args] = userScriptArgv(script, sh(runOnceScript, record, id, id, ifCancelled));
+  const command = execa(shell, args, { detached: true, reject: false });
+  await Promise.all([once(command.stdout, 'data'), once(command.stderr, 'data')]);
+  killProcessGroup(command.pid);
+  await command;
+  return parseCommandRecord(readFileSync(record, 'utf8'));
+}
 
-    await command;
-    expect(parseCommandRecord(readFileSync(record, 'utf8')).unfinished).toEqual({ id, outcome });
-  },
-);
+describe.for([
+  { kind: 'a command', shebang: '' },
+  { kind: 'a script with a shebang line', shebang: '#!/bin/bash\n' },
+])('$kind that is cancelled', ({ shebang }) => {
+  test.each(['failed', 'unknown'])(
+    'is recorded as %s, although the signal also reaches the filters of its output',
+    async (outcome) => {
+      // The handler outlasts a filter that dies. run-once.sh then prints "Terminated".
+      const script = `trap 'sleep 0.5; trap - TERM; kill $$' TERM; ${slowCommand}`;
+
+      expect(await cancel(shebang + script, outcome)).toEqual({ succeeded: [], unfinished: { id, outcome } });
+    },
+  );
+
+  test.each([':', 'echo cleaning up', 'exit 0'])(
+    'has an unknown outcome if it exits with 0 after the SIGTERM handler %j',
+    async (handler) => {
+      const record = await cancel(`${shebang}trap '${handler}' TERM; ${slowCommand}; true`);
+
+      expect(record).toEqual({ succeeded: [], unfinished: { id, outcome: 'unknown' } });
+    },
+  );
+});

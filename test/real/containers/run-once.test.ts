@@ -72,6 +72,25 @@ test('a command that was cancelled inside ssh gets no second copy, and the user 
   expect(await project.readLog()).toBe('start\nend');
 });
 
+const survivingCommand = `trap 'echo cleaning up' TERM; sh -c '${slowCommand}'; true`;
+
+test.for([
+  { key: 'cluster.bootstrap', config: { cluster: { bootstrap: [survivingCommand] } } },
+  { key: 'setup.run', config: { guests: { a1: { setup: { run: [`#!/bin/bash\n${survivingCommand}`] } }, a2: {} } } },
+])('a cancelled command in $key does not count as done, even if it goes on to exit with 0', async ({ config }) => {
+  const project = createLab();
+  const { running } = await project.startUp(config);
+  running.kill('SIGTERM');
+  await running;
+  await project.inGuest('a1', 'touch /shared/gate');
+
+  const { exitCode, all } = await project.start('up');
+
+  expect(exitCode, all).toBe(1);
+  expect(await followHint(project, all, 'to run it again')).toMatchObject({ exitCode: 0 });
+  expect(await project.readLog()).toBe('start\nstart\nend');
+});
+
 test('renaming all nodes does not run the bootstrap over the shared data', async () => {
   const project = createLab();
   const cluster = { bootstrap: ['echo empty > /shared/log'] };
