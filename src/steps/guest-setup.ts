@@ -36,6 +36,7 @@ function predictSetupChanges(
   { packages, packageFiles, run }: GuestSetup,
   debs: readonly { upload: Change }[],
   copies: readonly SetupFileCopy[],
+  lacksSystemd?: boolean,
 ): readonly Change[] {
   const names = [...packages, ...packageFiles.map(({ name }) => name)];
   return [
@@ -44,7 +45,7 @@ function predictSetupChanges(
       ? [placeholderChange(`install packages if missing: ${names.join(' ')}`, { installs: names })]
       : []),
     ...copies.flatMap((copy) => copy.expectedChanges),
-    ...prepareCommands(run, [], []).flatMap(({ changes }) => changes),
+    ...prepareCommands(run, [], [], lacksSystemd).flatMap(({ changes }) => changes),
     ...(debs.length + copies.length + run.length > 0
       ? [placeholderChange(`record the completed setup in ${recordPath}`)]
       : []),
@@ -67,7 +68,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
   const { packages, packageFiles, files, run } = setup;
   const debs = packageFiles.map(createPackageUpload);
   const copies = files.map(createSetupFileCopy);
-  const expectedChanges = predictSetupChanges(setup, debs, copies);
+  const expectedChanges = predictSetupChanges(setup, debs, copies, lacksSystemd);
   // A command that fails may already have modified a file.
   const cleanUp = run.length > 0 ? planEditCheckpoint(copies) : [];
   return task({ title, expectedChanges, cleanUp }, async (readers) => {
@@ -80,7 +81,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
       upload,
     }));
     const { succeeded, unfinished } = parseCommandRecord(recorded);
-    const commands = prepareCommands(run, files, succeeded);
+    const commands = prepareCommands(run, files, succeeded, lacksSystemd);
     const desired = [
       ...packaged.map(({ line }) => line),
       ...copies.map(({ digest, to }) => renderSetupRecordLine(digest(), to)),
@@ -183,7 +184,12 @@ function uniqueCommands(run: GuestSetup['run']): GuestSetup['run'] {
 }
 
 /** Returns each command's record line, its changes, and the guest paths of the files that it depends on. */
-function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files'], succeeded: readonly string[]) {
+function prepareCommands(
+  run: GuestSetup['run'],
+  copied: GuestSetup['files'],
+  succeeded: readonly string[],
+  lacksSystemd?: boolean,
+) {
   return uniqueCommands(run).map(({ text, files }) => {
     const withFiles = [text, ...files.map((local) => renderSetupRecordLine(local.digest(), local.name))].join('\0');
     const id = hash('sha256', withFiles);
@@ -193,7 +199,7 @@ function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files'], su
       ...command,
       line,
       isDone: succeeded.includes(id),
-      changes: planOnceOnlyCommand(recordPath, command, { explain: () => describeWindowsScript(copied) }),
+      changes: planOnceOnlyCommand(recordPath, command, { explain: () => describeWindowsScript(copied), lacksSystemd }),
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
   });

@@ -1,4 +1,5 @@
 import type { Guest } from '../config/lab.ts';
+import { readSystemdBootState } from '../facts/machine.ts';
 import { type Change, command, type CommandChange } from '../model/change.ts';
 import { LabError, RefusedError, truncateCommand } from '../model/errors.ts';
 import type { Host } from '../model/host.ts';
@@ -73,10 +74,15 @@ const usesSsh = (text: string) => /\bssh\b/.test(text);
 const rebootPattern = /(^|[;&|]|systemctl)\s*(reboot|shutdown\s+-r)\b/m;
 const rebootTimeoutMs = 600_000;
 
+/**
+ * With pam_systemd(8), a shutdown starts by signalling every login session, which would kill the `reboot` that asked
+ * for it before its success is recorded. This wrapper moves a command to init.scope, which systemd never stops.
+ */
+const leaveLoginSession = sh('f=/sys/fs/cgroup/init.scope/cgroup.procs; [ ! -w $f ] || echo $$ > $f; exec "$@"');
+
 async function awaitReboot(guest: Host): Promise<void> {
-  // The state is `stopping` until the connection is lost. Without systemd, there is none.
-  const hasBooted = async () =>
-    !/stopping|starting|initializing/.test((await guest.read(['systemctl', 'is-system-running'])).stdout);
+  // Late in a shutdown, an open connection still works, but systemd no longer reports its state.
+  const hasBooted = async () => (await readSystemdBootState(guest)).done;
   if (!(await pollIgnoringFailures(hasBooted, rebootTimeoutMs)))
     throw new LabError(
       `${guest.name} has not come back from its reboot`,
@@ -84,19 +90,24 @@ async function awaitReboot(guest: Host): Promise<void> {
     );
 }
 
+/** How to run a command from lab.yaml. */
+export interface OnceOnlyOptions extends Pick<CommandChange, 'explain' | 'onlyIf'> {
+  /** Set if the guest has init scripts, in which case lab cannot tell that it is rebooting. */
+  readonly lacksSystemd?: boolean;
+}
+
 /** Returns the changes that run a command and record it in the file `path`. */
 export function planOnceOnlyCommand(
   path: string,
   { id, text, doneLine }: OnceOnlyCommand,
-  options: Pick<CommandChange, 'explain' | 'onlyIf'> = {},
+  { lacksSystemd, ...options }: OnceOnlyOptions = {},
 ): readonly Change[] {
   const recorder = sh(runOnceScript, path, id, doneLine, usesSsh(text) ? 'unknown' : 'failed');
   const run = { why: text.trim(), timeoutMs: userCommandTimeoutMs, isUserCommand: true, ...options } as const;
+  if (lacksSystemd || !rebootPattern.test(text)) return [command(userScriptArgv(text, recorder), run)];
   return [
-    command(userScriptArgv(text, recorder), run),
-    ...(rebootPattern.test(text)
-      ? [{ is: 'act', message: 'wait for the guest to reboot', act: awaitReboot } as const]
-      : []),
+    command(userScriptArgv(text, [...leaveLoginSession, ...recorder]), run),
+    { is: 'act', message: 'wait for the guest to reboot', act: awaitReboot },
   ];
 }
 

@@ -3,12 +3,18 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
+import { applyChange } from '../../src/engine/apply.ts';
+import { expandChanges } from '../../src/engine/expand.ts';
 import { killProcessGroup } from '../../src/hosts/programs.ts';
+import { describeChange } from '../../src/model/change.ts';
+import type { Host } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
 import runOnceScript from '../../src/steps/run-once.sh';
-import { parseCommandRecord } from '../../src/steps/run-once.ts';
+import { parseCommandRecord, planOnceOnlyCommand } from '../../src/steps/run-once.ts';
 import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
+import { createLocalGuest } from './local-guest.ts';
 
 const id = 'a'.repeat(64);
 
@@ -48,4 +54,26 @@ describe.for([
       expect(record).toEqual({ succeeded: [], unfinished: { id, outcome: 'unknown' } });
     },
   );
+});
+
+describe('a command that reboots', () => {
+  const reboot = { id, text: 'reboot', doneLine: id };
+
+  test.each(['running', 'degraded'])('is followed by a wait until systemd reports %s', async (booted) => {
+    // These are the answers on Debian 12, which gives the two in the middle once systemd-shutdown has taken over.
+    const states = ['stopping', 'unknown', '', 'starting', booted];
+    const guest: Host = {
+      ...createLocalGuest(createTempDirectory()),
+      read: (argv) => Promise.resolve({ argv, code: 1, stdout: `${states.shift()}\n`, stderr: '' }),
+    };
+    const [, wait] = expandChanges(planOnceOnlyCommand('/record', reboot));
+
+    await applyChange(assertDefined(wait, 'the wait'), guest, () => {});
+
+    expect(states).toEqual([]);
+  });
+
+  test('does not wait for systemd on a guest that has init scripts', () => {
+    expect(planOnceOnlyCommand('/record', reboot, { lacksSystemd: true }).map(describeChange)).toEqual(['reboot']);
+  });
 });

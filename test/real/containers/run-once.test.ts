@@ -121,6 +121,21 @@ test('lab up waits for a reboot in setup.run, and then continues', async () => {
   expect(await readLog()).toBe('before\nafter\nbefore\nafter');
 });
 
+test('a command in setup.run outlives the login session that its own reboot ends', async () => {
+  const { lab, writeLab, readLog } = createLab();
+  const enablePam = 'echo UsePAM yes > /etc/ssh/sshd_config.d/00-pam.conf && systemctl restart ssh';
+  const writeSetup = (...commands: readonly string[]) =>
+    writeLab({ guests: { a1: { setup: { packages: ['libpam-systemd'], run: [enablePam, ...commands] } }, a2: {} } });
+  writeSetup();
+  await lab('up');
+  const waitForSessionStop = "until systemctl list-units --state=deactivating | grep 'session-.*scope'; do :; done";
+  writeSetup(`reboot; ${waitForSessionStop}; echo before >> /shared/log`, 'echo after >> /shared/log');
+
+  await lab('up');
+
+  expect(await readLog()).toBe('before\nafter');
+});
+
 describe.for(['SIGKILL', 'SIGTERM'] as const)('the postgresql template, after %s', (signal) => {
   const project = createProject();
   afterAll(() => project.lab('destroy', '--yes'));
