@@ -39,8 +39,9 @@ export function waitForPendingFencing(lab: Lab): Task {
       if (!currentView || unclean.length > 0) return unclean.every((name) => name === node.name);
       return (await isIdle?.(node)) === true;
     };
-    const act = async () => {
-      await pollIgnoringFailures(async () => (await readIfReachable(isDone)) ?? true, 120_000);
+    const act = async (_host: unknown, _reportProgress: unknown, signal?: AbortSignal) => {
+      await pollIgnoringFailures(async () => (await readIfReachable(isDone)) ?? true, 120_000, signal);
+      signal?.throwIfAborted();
     };
     return [{ is: 'act', message: `wait for ${node.name} to fence ${(member.view?.unclean ?? []).join(', ')}`, act }];
   });

@@ -46,18 +46,24 @@ export function parseInterruption(text: string | undefined): InjectedInterruptio
 
 const killSelf = () => void process.kill(process.pid, 'SIGKILL');
 
+interface ApplyOptions {
+  /** The multiplier for timeouts. */
+  readonly timeoutScale?: number;
+  /** The failure to inject into this change. */
+  readonly interruption?: InjectedInterruption;
+  /** Cancels an action that only waits. Any other change runs to its end. */
+  readonly signal?: AbortSignal;
+}
+
 /**
  * Applies a single change to a host.
- * @param timeoutScale - the multiplier for timeouts
- * @param interruption - the failure to inject into this change, if any
  * @throws CommandFailedError or CommandLostError; the command is never repeated here
  */
 export async function applyChange(
   change: BasicChange,
   host: Host,
   reportProgress: (text: string) => void,
-  timeoutScale = 1,
-  interruption?: InjectedInterruption,
+  { timeoutScale = 1, interruption, signal }: ApplyOptions = {},
 ): Promise<void> {
   if (change.is === 'wait') {
     reportProgress(change.message);
@@ -81,7 +87,7 @@ export async function applyChange(
     await runCommand(change, host, timeoutScale, { midway, onLine: change.progress?.(reportProgress) });
   } else {
     if (midway) setImmediate(midway);
-    await change.act(host, reportProgress);
+    await change.act(host, reportProgress, signal);
   }
   // Handles kill-after, and also kill-during if the change finished too quickly.
   if (interruption) killSelf();

@@ -145,7 +145,8 @@ async function applyChanges(execution: Execution, changes: readonly BasicChange[
     if (change.is === 'command' || change.is === 'act') run.startedChanges.add(getChangeKey(step, change));
     const host = run.hosts.host(('on' in change && change.on) || step.on);
     const interruption = run.interruption?.at === run.changeCount ? run.interruption : undefined;
-    await applyChange(change, host, reportProgress, timeoutScale, interruption).catch((error: unknown) => {
+    const options = { timeoutScale, interruption, signal: run.signal };
+    await applyChange(change, host, reportProgress, options).catch((error: unknown) => {
       execution.changeError = error;
       throw error;
     });

@@ -142,7 +142,8 @@ interface ActionChange extends ChangeTarget, ChangeEffect, MayBeUserCommand {
   readonly is: 'act';
   readonly message: string;
   readonly destroys?: string;
-  act(host: Host, reportProgress: (text: string) => void): Promise<void>;
+  /** @param signal - aborted when the run is interrupted. An action that only waits must then throw its reason. */
+  act(host: Host, reportProgress: (text: string) => void, signal?: AbortSignal): Promise<void>;
 }
 
 /** Waits for something that happens on its own, such as a guest booting. Not counted by LAB_INTERRUPT. */

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: run-once.sh RECORD ID DONE_LINE IF_CANCELLED COMMAND…
 # Runs a command and appends its start and its result to the file RECORD, so that both are known even if lab is killed
-# in between. See run-once.ts for the lines. IF_CANCELLED is `failed`, or `unknown` if the command may go on elsewhere.
+# in between. See run-once.ts for the lines. IF_CANCELLED is the outcome if a signal ends it: `failed` or `unknown`.
 record=$1 id=$2 done_line=$3 if_cancelled=$4
 shift 4
 

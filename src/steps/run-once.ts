@@ -65,8 +65,8 @@ export interface RecordLocation {
 export const formatAppendCommand = ({ guest, path }: RecordLocation, ...lines: readonly string[]): string =>
   `lab ssh ${guest} -- '${lines.map((line) => `echo ${line} >> ${path}`).join('; ')}'`;
 
-/** Quotes the start of a command for a message. */
-export const quoteCommand = (text: string): string => `\`${truncateCommand(text.trim())}\``;
+/** Quotes the start of a command for a message. Skips a shebang line, which would not tell two scripts apart. */
+export const quoteCommand = (text: string): string => `\`${truncateCommand(text.trim().replace(/^#!.*\n\s*/, ''))}\``;
 
 /** Stopping ssh(1) does not stop the command on the other guest. */
 const usesSsh = (text: string) => /\bssh\b/.test(text);
@@ -80,14 +80,15 @@ const rebootTimeoutMs = 600_000;
  */
 const leaveLoginSession = sh('f=/sys/fs/cgroup/init.scope/cgroup.procs; [ ! -w $f ] || echo $$ > $f; exec "$@"');
 
-async function awaitReboot(guest: Host): Promise<void> {
+async function awaitReboot(guest: Host, _reportProgress: unknown, signal?: AbortSignal): Promise<void> {
   // Late in a shutdown, an open connection still works, but systemd no longer reports its state.
   const hasBooted = async () => (await readSystemdBootState(guest)).done;
-  if (!(await pollIgnoringFailures(hasBooted, rebootTimeoutMs)))
-    throw new LabError(
-      `${guest.name} has not come back from its reboot`,
-      `to watch it boot, run: lab console ${guest.name}`,
-    );
+  if (await pollIgnoringFailures(hasBooted, rebootTimeoutMs, signal)) return;
+  signal?.throwIfAborted();
+  throw new LabError(
+    `${guest.name} has not come back from its reboot`,
+    `to watch it boot, run: lab console ${guest.name}`,
+  );
 }
 
 /** How to run a command from lab.yaml. */
@@ -102,9 +103,11 @@ export function planOnceOnlyCommand(
   { id, text, doneLine }: OnceOnlyCommand,
   { lacksSystemd, ...options }: OnceOnlyOptions = {},
 ): readonly Change[] {
-  const recorder = sh(runOnceScript, path, id, doneLine, usesSsh(text) ? 'unknown' : 'failed');
+  const mayReboot = rebootPattern.test(text);
+  // A command that is killed by its own reboot may have done all its work.
+  const recorder = sh(runOnceScript, path, id, doneLine, usesSsh(text) || mayReboot ? 'unknown' : 'failed');
   const run = { why: text.trim(), timeoutMs: userCommandTimeoutMs, isUserCommand: true, ...options } as const;
-  if (lacksSystemd || !rebootPattern.test(text)) return [command(userScriptArgv(text, recorder), run)];
+  if (lacksSystemd || !mayReboot) return [command(userScriptArgv(text, recorder), run)];
   return [
     command(userScriptArgv(text, [...leaveLoginSession, ...recorder]), run),
     { is: 'act', message: 'wait for the guest to reboot', act: awaitReboot },

@@ -25,12 +25,9 @@ describe('a command', () => {
     async (commandTimeoutMs, timeoutScale, timeoutMs) => {
       const { host, runs } = createFakeHost();
 
-      await applyChange(
-        command(['tee'], { input: 'text', timeoutMs: commandTimeoutMs }),
-        host,
-        ignoreProgress,
+      await applyChange(command(['tee'], { input: 'text', timeoutMs: commandTimeoutMs }), host, ignoreProgress, {
         timeoutScale,
-      );
+      });
 
       expect(runs).toEqual([{ input: 'text', timeoutMs }]);
     },
@@ -44,7 +41,7 @@ describe('a command', () => {
   ])('such as systemctl %s, at timeout scale %i, is allowed %i ms', async (verb, scale, timeoutMs) => {
     const { host, runs } = createFakeHost();
 
-    await applyChange(command(['systemctl', verb, 'corosync']), host, ignoreProgress, scale);
+    await applyChange(command(['systemctl', verb, 'corosync']), host, ignoreProgress, { timeoutScale: scale });
 
     expect(runs).toEqual([{ timeoutMs }]);
   });
@@ -125,7 +122,7 @@ describe('LAB_INTERRUPT', () => {
       },
       wait: wait('molly has not booted'),
     };
-    await applyChange(changes[kind], host as Host, ignoreProgress, 1, how && { how, at: 7 });
+    await applyChange(changes[kind], host as Host, ignoreProgress, { interruption: how && { how, at: 7 } });
     return trace.join(', ').replace(/killed.*/, 'killed');
   }
 

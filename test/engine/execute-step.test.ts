@@ -4,6 +4,7 @@ import { type Change, file, noticeChange, wait } from '../../src/model/change.ts
 import {
   CommandFailedError,
   CommandTimeoutError,
+  InterruptedError,
   LabError,
   NotReadyError,
   UnreachableError,
@@ -19,6 +20,25 @@ import {
   createFakeVerification,
   getStepVerdicts,
 } from './harness.ts';
+
+test('an action can tell that the run has been interrupted, so that it can stop waiting', async () => {
+  const controller = new AbortController();
+  const seen: unknown[] = [];
+  const change: Change = {
+    is: 'act',
+    message: 'wait',
+    async act(_host, _reportProgress, signal) {
+      controller.abort(new InterruptedError('interrupted'));
+      seen.push(signal?.reason);
+      signal?.throwIfAborted();
+    },
+  };
+  const { options } = createEngineHarness([createFakeStep('wait', [], async () => [change])]);
+
+  await expect(executeRun({ ...options, signal: controller.signal })).rejects.toThrow(InterruptedError);
+
+  expect(seen).toEqual([controller.signal.reason]);
+});
 
 test('a step made redundant by an earlier step changes nothing and keeps its notices', async () => {
   let changes: Change[] = [file('needless', 0o644, '')];

@@ -6,11 +6,11 @@ import { describe, expect, test } from 'vitest';
 import { applyChange } from '../../src/engine/apply.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
 import { killProcessGroup } from '../../src/hosts/programs.ts';
-import { describeChange } from '../../src/model/change.ts';
+import { type CommandChange, describeChange } from '../../src/model/change.ts';
 import type { Host } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
 import runOnceScript from '../../src/steps/run-once.sh';
-import { parseCommandRecord, planOnceOnlyCommand } from '../../src/steps/run-once.ts';
+import { parseCommandRecord, planOnceOnlyCommand, quoteCommand } from '../../src/steps/run-once.ts';
 import { userScriptArgv } from '../../src/steps/user-script.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
@@ -73,7 +73,32 @@ describe('a command that reboots', () => {
     expect(states).toEqual([]);
   });
 
+  test('is no longer waited for after Ctrl-C', async () => {
+    const [, wait] = expandChanges(planOnceOnlyCommand('/record', reboot));
+    const signal = AbortSignal.abort(new Error('interrupted'));
+
+    const waiting = applyChange(assertDefined(wait, 'the wait'), {} as Host, () => {}, { signal });
+
+    await expect(waiting).rejects.toThrow('interrupted');
+  });
+
+  test('has an unknown outcome if the shutdown kills it, so it does not reboot again unasked', async () => {
+    const record = join(createTempDirectory(), 'record');
+    const text = 'kill -TERM 0; sleep 600 # || reboot';
+    // With systemd, the command would move to another cgroup on this machine.
+    const [change] = planOnceOnlyCommand(record, { ...reboot, text }, { lacksSystemd: true });
+    const [shell, ...args] = (change as CommandChange).argv;
+
+    await execa(shell, args, { detached: true, reject: false });
+
+    expect(parseCommandRecord(readFileSync(record, 'utf8')).unfinished).toEqual({ id, outcome: 'unknown' });
+  });
+
   test('does not wait for systemd on a guest that has init scripts', () => {
     expect(planOnceOnlyCommand('/record', reboot, { lacksSystemd: true }).map(describeChange)).toEqual(['reboot']);
   });
+});
+
+test('a message identifies a script by its first line after the shebang', () => {
+  expect(quoteCommand('#!/bin/bash\n\nmkfs /dev/vdb\nmount /dev/vdb\n')).toBe('`mkfs /dev/vdb …`');
 });

@@ -41,3 +41,15 @@ test.each<[string, readonly PollResult[]]>([
   expect(change.message).toBe('wait for a to fence b');
   expect(polls.filter((poll) => poll !== 'gone')).toEqual([]);
 });
+
+test('Ctrl-C ends the wait for pending fencing', async () => {
+  const stdout = '<pacemaker-result><nodes><node name="b" unclean="true"/></nodes></pacemaker-result>';
+  const on = (name: string) => ({ name, read: async () => ({ code: 0, stderr: '', stdout }) }) as unknown as HostReader;
+  const lab = { ...parseLab('guests: [a, b]\nhypervisor: container', 'lab.yaml'), existing: ['a', 'b'] };
+  const [change] = await waitForPendingFencing(lab).plan({ host: on('host'), on });
+  if (change?.is !== 'act') expect.unreachable('lab did not wait');
+
+  const waiting = change.act({} as Host, () => {}, AbortSignal.abort(new Error('interrupted')));
+
+  await expect(waiting).rejects.toThrow('interrupted');
+});

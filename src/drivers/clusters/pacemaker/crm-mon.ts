@@ -319,7 +319,7 @@ export const maxResourceFailures = 3;
  * @param onProgress - receives any new failures
  * @throws LabError if a resource keeps failing, or after 10 minutes
  */
-async function pollUntilSettled(host: Host, onProgress: (text: string) => void): Promise<void> {
+async function pollUntilSettled(host: Host, onProgress: (text: string) => void, signal?: AbortSignal): Promise<void> {
   const before = await readPacemakerState(host);
   const isAtRest = async () =>
     !(await hasPlannedActions(host)) && isPacemakerIdle(host, before?.controller || undefined);
@@ -339,10 +339,11 @@ async function pollUntilSettled(host: Host, onProgress: (text: string) => void):
     }
     return false;
   };
-  if (!(await poll(hasSettled, { timeoutMs: settleTimeoutMs })))
-    throw new LabError(
-      `on ${host.name}: the cluster is still starting or stopping resources after ${formatElapsed(settleTimeoutMs)}`,
-    );
+  if (await poll(hasSettled, { timeoutMs: settleTimeoutMs, signal })) return;
+  signal?.throwIfAborted();
+  throw new LabError(
+    `on ${host.name}: the cluster is still starting or stopping resources after ${formatElapsed(settleTimeoutMs)}`,
+  );
 }
 
 /**

@@ -154,6 +154,13 @@ test('waits for an idle controller that has not yet seen a change', async () => 
   expect(plans).toEqual([]);
 });
 
+test('Ctrl-C ends the wait for the cluster to settle', async () => {
+  const host = { read: async () => ({ code: 0, stdout: '<pacemaker-result/>' }) } as unknown as Host;
+  const signal = AbortSignal.abort(new Error('interrupted'));
+
+  await expect(applyChange(waitForIdleChange, host, () => {}, { signal })).rejects.toThrow('interrupted');
+});
+
 test('reports failures while waiting and gives up at a resource’s third failure', async () => {
   const { messages, error } = await waitForBusyCluster([4, 5, 6, 7, 8]);
   expect(messages.slice(1)).toEqual([5, 6, 7].map((count) => `web_demote_0 on a: no podman (${count} times)`));
