@@ -51,7 +51,7 @@ interface ApplyOptions {
   readonly timeoutScale?: number;
   /** The failure to inject into this change. */
   readonly interruption?: InjectedInterruption;
-  /** Cancels an action that only waits. Any other change runs to its end. */
+  /** Aborts an action that is polling, such as the wait for a reboot. Other changes run to completion. */
   readonly signal?: AbortSignal;
 }
 

@@ -75,8 +75,8 @@ const rebootPattern = /(^|[;&|]|systemctl)\s*(reboot|shutdown\s+-r)\b/m;
 const rebootTimeoutMs = 600_000;
 
 /**
- * With pam_systemd(8), a shutdown starts by signalling every login session, which would kill the `reboot` that asked
- * for it before its success is recorded. This wrapper moves a command to init.scope, which systemd never stops.
+ * Moves a command out of the SSH session's cgroup into init.scope, which systemd never stops. With pam_systemd(8), a
+ * shutdown sends SIGTERM to every login session, and would kill the command before its result is recorded.
  */
 const leaveLoginSession = sh('f=/sys/fs/cgroup/init.scope/cgroup.procs; [ ! -w $f ] || echo $$ > $f; exec "$@"');
 
@@ -92,8 +92,8 @@ async function awaitReboot(guest: Host, _reportProgress: unknown, signal?: Abort
 }
 
 /** How to run a command from lab.yaml. */
-export interface OnceOnlyOptions extends Pick<CommandChange, 'explain' | 'onlyIf'> {
-  /** Set if the guest has init scripts, in which case lab cannot tell that it is rebooting. */
+interface OnceOnlyOptions extends Pick<CommandChange, 'explain' | 'onlyIf'> {
+  /** Set if the guest uses SysV init. lab cannot detect its shutdown, and so does not wait for a reboot. */
   readonly lacksSystemd?: boolean;
 }
 

@@ -18,7 +18,7 @@ import { createLocalGuest } from './local-guest.ts';
 
 const id = 'a'.repeat(64);
 
-/** Announces itself only once it is running, so that it cannot miss the signal. */
+/** Prints from the child process, so that the child exists by the time the test sends its signal. */
 const slowCommand = `sh -c 'echo started; echo started >&2; exec sleep 600'`;
 
 /** Sends SIGTERM to a script's process group during its `slowCommand`, and returns the record. */
@@ -60,7 +60,7 @@ describe('a command that reboots', () => {
   const reboot = { id, text: 'reboot', doneLine: id };
 
   test.each(['running', 'degraded'])('is followed by a wait until systemd reports %s', async (booted) => {
-    // These are the answers on Debian 12, which gives the two in the middle once systemd-shutdown has taken over.
+    // Observed on Debian 12: late in a shutdown, `systemctl is-system-running` prints "unknown", then nothing.
     const states = ['stopping', 'unknown', '', 'starting', booted];
     const guest: Host = {
       ...createLocalGuest(createTempDirectory()),
@@ -85,7 +85,7 @@ describe('a command that reboots', () => {
   test('has an unknown outcome if the shutdown kills it, so it does not reboot again unasked', async () => {
     const record = join(createTempDirectory(), 'record');
     const text = 'kill -TERM 0; sleep 600 # || reboot';
-    // With systemd, the command would move to another cgroup on this machine.
+    // `lacksSystemd` keeps the command from moving itself into this machine's init.scope.
     const [change] = planOnceOnlyCommand(record, { ...reboot, text }, { lacksSystemd: true });
     const [shell, ...args] = (change as CommandChange).argv;
 
