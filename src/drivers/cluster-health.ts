@@ -1,11 +1,13 @@
 import { type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes, type NodesOnlyLab } from '../config/nodes.ts';
 import type { HostReaders } from '../model/step.ts';
+import { isBootstrapComplete } from '../steps/bootstrap.ts';
 import { flatMapAsync } from '../util/async-arrays.ts';
 import {
   type ClusterProblem,
   createHealthCheckProblem,
   createMissingNodeProblem,
+  createPartialBuildProblem,
   listMembershipProblems,
   problemAreas,
 } from './clusters/problems.ts';
@@ -35,6 +37,7 @@ export async function readClusterProblems(
   const view = options.view ?? (await (cluster.service?.view(readers.on) ?? cluster.view(readers.host)));
   if (!view) return [createMissingNodeProblem(`the cluster is not running on ${readers.host.name}`)];
   if (view.troubles) {
+    if (view.troubles.length === 0) return readBootstrapProblems(lab, readers);
     const guest = view.nodes?.find((name) => !view.online.includes(name)) ?? readers.host.name;
     return view.troubles.map((message) => createHealthCheckProblem({ guest, message }));
   }
@@ -49,14 +52,20 @@ export async function readClusterProblems(
   const usesFenceDaemon = isManaged || (view.fenceDevices ?? []).length > 0;
   // A node that is missing or due to be fenced may not respond.
   const members = view.online.filter((name) => !view.unclean?.includes(name));
-  const [inDaemon, inStack = []] = await Promise.all([
+  const [inDaemon, inBootstrap, inStack = []] = await Promise.all([
     options.withFenceDaemon && usesFenceDaemon && membership.length === 0
       ? readFenceDaemonProblems(nodes, readers)
       : [],
+    readBootstrapProblems(lab, readers),
     cluster.readProblems?.(readers, nodes, fencing.agents(lab), members),
   ]);
-  const problems = [...membership, ...inDaemon, ...inStack];
+  const problems = [...membership, ...inDaemon, ...inBootstrap, ...inStack];
   return problemAreas.flatMap((area) => problems.filter((problem) => problem.area === area));
+}
+
+async function readBootstrapProblems(lab: Lab, { host }: HostReaders): Promise<readonly ClusterProblem[]> {
+  if (!lab.cluster.bootstrap?.length || (await isBootstrapComplete(host))) return [];
+  return [createPartialBuildProblem('cluster.bootstrap has not finished')];
 }
 
 /** Finds the first broken layer between the nodes and each host's fence daemon. No fence request is sent. */

@@ -5,6 +5,7 @@ import { filterLabToNodes } from '../config/nodes.ts';
 import { getHostPaths } from '../config/paths.ts';
 import { type Change, decodeText, file, noticeChange } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
+import type { HostReader } from '../model/host.ts';
 import type { HostReaders, Task } from '../model/step.ts';
 import {
   assertEarlierAttemptEnded,
@@ -94,6 +95,12 @@ async function readRecord({ on, host }: HostReaders, lab: Lab) {
   const copies = new Map(await Promise.all(guests.map(({ name }) => read(name))));
   const [guest, text] = [...copies].reduce((a, b) => (b[1].length > a[1].length ? b : a), [host.name, '']);
   return { copies, text, location: { guest, path: recordPath } };
+}
+
+/** Checks whether a node's copy of the record says that `cluster.bootstrap` has finished. */
+export async function isBootstrapComplete(node: HostReader): Promise<boolean> {
+  const text = decodeText(await node.readFile(recordPath)) ?? '';
+  return text.split('\n').includes(completeLine);
 }
 
 /** Runs `cluster.bootstrap` on the step's host, except for the commands that have succeeded. */

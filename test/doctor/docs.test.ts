@@ -13,7 +13,9 @@ test('docs/reference/doctor.md lists exactly the causes that doctor can report',
     ...text.matchAll(/\b(?:failWith|toCause)\(\s*'([\w-]+)'/g),
   ]);
   // The problems of an unhealthy cluster. A warning is never a cause.
-  const problems = sources.flatMap((text) => [...text.matchAll(/'(resource-[a-z-]+|health-check-fails)'/g)]);
+  const problems = sources.flatMap((text) => [
+    ...text.matchAll(/'(resource-[a-z-]+|health-check-fails|partially-built)'/g),
+  ]);
   const warnings = ['resource-disabled', 'resource-recovered'];
   const names = new Set(
     [...matches, ...problems].flatMap(([, ...groups]) => groups.filter((name) => name && !warnings.includes(name))),

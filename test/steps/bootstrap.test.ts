@@ -12,7 +12,7 @@ import { expandChanges } from '../../src/engine/expand.ts';
 import { type Change, isUserCommand } from '../../src/model/change.ts';
 import type { RefusedError } from '../../src/model/errors.ts';
 import { listChapterSteps, type Step } from '../../src/model/step.ts';
-import { ensureBootstrapped } from '../../src/steps/bootstrap.ts';
+import { ensureBootstrapped, isBootstrapComplete } from '../../src/steps/bootstrap.ts';
 import { createLocalGuest } from './local-guest.ts';
 
 /** Creates guests whose commands really run, on this machine. */
@@ -63,6 +63,19 @@ describe('cluster.bootstrap', () => {
     const notices = await up(commands);
 
     expect({ said: said(), notices }).toEqual({ said: ['start', 'mkfs', 'start'], notices: [] });
+  });
+
+  test('is complete on every node once its last command has succeeded, and not before', async () => {
+    const { say, up, on } = createGuests();
+    const readNodes = () => Promise.all(['a', 'b'].map((name) => isBootstrapComplete(on(name))));
+    const beforeStart = await readNodes();
+    await expect(up([say('complete'), 'exit 3'])).rejects.toThrow('exit code 3');
+    const afterFailure = await readNodes();
+
+    await up([say('complete'), say('load')]);
+
+    expect([...beforeStart, ...afterFailure]).not.toContain(true);
+    expect(await readNodes()).toEqual([true, true]);
   });
 
   test('does not repeat a command that succeeded after lab was killed', async () => {

@@ -65,6 +65,15 @@ export const createMissingNodeProblem = (message: string): ClusterError => ({
   fix: upFix,
 });
 
+/** Creates the problem of a cluster that lacks a part of lab.yaml, because `lab up` has not got that far. */
+export const createPartialBuildProblem = (message: string): ClusterError => ({
+  name: 'partially-built',
+  area: 'resources',
+  severity: 'error',
+  message,
+  fix: { message: 'finish building the lab', command: 'lab up' },
+});
+
 /** Creates the problem of a `cluster.health` program that does not succeed on a node. */
 export const createHealthCheckProblem = ({
   guest,

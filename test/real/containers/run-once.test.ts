@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { hasExited } from '../../../src/hosts/programs.ts';
+import type { Status } from '../../../src/index.ts';
 import { createProject } from '../project.ts';
 
 /* `cluster.bootstrap` and `setup.run` through kills, reboots and edits. test/steps/bootstrap.test.ts has the edits. */
@@ -89,6 +90,37 @@ test.for([
   expect(exitCode, all).toBe(1);
   expect(await followHint(project, all, 'to run it again')).toMatchObject({ exitCode: 0 });
   expect(await project.readLog()).toBe('start\nstart\nend');
+});
+
+const dummy = '<primitive id="job" class="ocf" provider="pacemaker" type="Dummy"/>';
+
+test.for([
+  {
+    name: 'Pacemaker',
+    cluster: { resources: 'resources.xml' },
+    messages: ['cluster.bootstrap has not finished', 'resources.xml has not been applied'],
+  },
+  {
+    name: 'a service that is already running',
+    cluster: { stack: 'none', units: ['ssh'], health: 'health.sh' },
+    messages: ['cluster.bootstrap has not finished'],
+  },
+])('with $name, no command calls the lab healthy until it is completely built', async ({ cluster, messages }) => {
+  const project = createLab();
+  project.write('resources.xml', `<configuration><resources>${dummy}</resources></configuration>`);
+  project.write('health.sh', '#!/bin/sh\necho a1\n');
+  project.writeLab({ cluster: { ...cluster, bootstrap: ['test -e /root/gate'] } });
+  const readStatus = async () => JSON.parse(await project.lab('status', '--json')) as Status;
+
+  expect(await project.start('up')).toMatchObject({ exitCode: 1 });
+
+  expect(await readStatus()).toMatchObject({ healthy: false, problems: messages.map((message) => ({ message })) });
+  expect(await project.start('doctor')).toMatchObject({ exitCode: 1 });
+  const waited = await project.start('wait', '--within', '10s');
+  expect(waited.exitCode, waited.all).toBe(1);
+  await project.inGuest('a1', 'touch /root/gate');
+  expect(await followHint(project, waited.all, 'to finish building the lab')).toMatchObject({ exitCode: 0 });
+  expect(await readStatus()).toMatchObject({ healthy: true });
 });
 
 test('renaming all nodes does not run the bootstrap over the shared data', async () => {

@@ -2,8 +2,13 @@ import type { Lab } from '../../../config/lab.ts';
 import type { HostReaders } from '../../../model/step.ts';
 import { quoteShellWord } from '../../../util/quote.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
-import { type ClusterProblem, createHealthCheckProblem, createMissingNodeProblem } from '../problems.ts';
-import { parseCibConfiguration, readCib } from './cib.ts';
+import {
+  type ClusterProblem,
+  createHealthCheckProblem,
+  createMissingNodeProblem,
+  createPartialBuildProblem,
+} from '../problems.ts';
+import { getClusterProperty, parseCibConfiguration, parseCibValues, readCib } from './cib.ts';
 import { type PacemakerState, readPacemakerState } from './crm-mon.ts';
 import { detectFencingGaps, type FencingContext, mergeFencingGaps } from './fencing-gaps.ts';
 import { toFencingGapCause } from './fencing-checks.ts';
@@ -54,6 +59,18 @@ async function readFencingProblems(cluster: FencingContext): Promise<readonly Cl
   }));
 }
 
+/** Lists the parts of lab.yaml that have never been applied to a CIB. `planCibUpdate` records those that have. */
+export function listUnappliedParts({ storage, resources }: Lab, cib: string): readonly ClusterProblem[] {
+  const values = parseCibValues(cib);
+  const isApplied = (name: string) => getClusterProperty(values, `lab-${name}`) !== undefined;
+  // The user has replaced lab's cluster with their own.
+  if (!isApplied('fencing')) return [];
+  return [
+    ...(storage && !isApplied('storage') ? ['the shared disk has not been set up'] : []),
+    ...(resources && !isApplied('resources') ? [`${resources.name} has not been applied`] : []),
+  ].map(createPartialBuildProblem);
+}
+
 /** Implements `ClusterReader.readProblems`. */
 export async function readPacemakerProblems(
   readers: HostReaders,
@@ -78,6 +95,7 @@ export async function readPacemakerProblems(
   return [
     ...listSettingWarnings(state, node),
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
+    ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile, canRejoin }),
     ...failedChecks.map(createHealthCheckProblem),
   ];
