@@ -26,7 +26,6 @@ export const stepIds = {
   clone: (guest: string) => `4.clone-${guest}`,
   domainFile: (guest: string) => `4.domain-file-${guest}`,
   nodesOnline: '9.online',
-  resourcesApplied: 'resources.applied',
   resourcesHealthy: 'resources.healthy',
 } as const;
 

@@ -94,6 +94,16 @@ ${last}`;
   expect(await expectExit(0, 'up')).toContain('nothing to do');
 });
 
+test('a snapshot can be restored after the commands have been edited', async () => {
+  await upWithResources('pcs resource create old ocf:pacemaker:Dummy');
+  await expectExit(0, 'snapshot', 'save', 'before-edit');
+  await upWithResources('pcs resource create new ocf:pacemaker:Dummy');
+
+  await expectExit(0, 'snapshot', 'restore', 'before-edit', '--yes');
+
+  expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nold');
+});
+
 test("crm configure show output is a valid resource file, including the lab's own", async () => {
   await upWithResources(
     '# the front\nprimitive lb ocf:pacemaker:Dummy \\\n\top monitor interval=10s\ngroup front lb\n',

@@ -212,13 +212,11 @@ export function waitForUserResources(file: ResourceFileContext): Task {
       readCib(guest),
       isPacemakerIdle(guest, live.state.controller),
     ]);
-    if (!loaded)
-      throw new NotReadyError(stepIds.resourcesApplied, 'the commands in the resource file have not run yet');
-    const inFile = listManagedElementKeys(loaded.configuration);
+    // Go by the file that was last applied, because a restored cluster may predate the current one.
+    const inFile = new Set(listPreviousIds({ cib }));
     const configured = listSelfAndDescendants(parseCibConfiguration(cib));
     // Bundle members such as web-podman-0 have no CIB element, so they may or may not come from the file.
-    const mayBeInFile = (id: string) =>
-      inFile.includes(id) || !configured.some(({ attributes }) => attributes.id === id);
+    const mayBeInFile = (id: string) => inFile.has(id) || !configured.some(({ attributes }) => attributes.id === id);
     const state = await readPacemakerState(guest, { withAllFailCounts: true });
     if (!state || state.unclean.length > 0) return [wait(busyMessage)];
     const looping = listRepeatedlyFailing(state).filter(mayBeInFile);
@@ -232,8 +230,7 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     const awaited = [...live.state.awaitingPromotion, ...state.awaitingPromotion].find(mayBeInFile);
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
     const notes = [
-      ...describeSkippedCommands(file, loaded),
-      ...describeUnverifiedResult(file.lab, loaded),
+      ...(loaded ? [...describeSkippedCommands(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
       ...file.restarts.values(),
       ...(await readFencingMistakes(file, { ...readers, host: guest })),
     ];

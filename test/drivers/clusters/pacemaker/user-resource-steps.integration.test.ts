@@ -70,10 +70,12 @@ async function planWaits(resources: string, failures = '', state = 'S_IDLE') {
   };
   const started = listChapterSteps(buildClusterChapters([], desired)).find(({ id }) => id === 'resources.started');
   const resourcesXml = '<resources><primitive id="others"/><primitive id="address"/></resources>';
+  const record =
+    '<cluster_property_set id="set"><nvpair id="applied" name="lab-resources" value="address"/></cluster_property_set>';
   const nodes = '<node name="molly" online="true"/><node name="frederick" online="true"/>';
   const outputs: Readonly<Record<string, string>> = {
     crmadmin: `Controller on molly in state ${state}: ok`,
-    cibadmin: `<cib><configuration>${resourcesXml}</configuration></cib>`,
+    cibadmin: `<cib><configuration><crm_config>${record}</crm_config>${resourcesXml}</configuration></cib>`,
     crm_mon:
       `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources>` +
       `<failures>${failures}</failures></pacemaker-result>`,
