@@ -3,7 +3,6 @@ import { filterLabToNodes } from '../config/nodes.ts';
 import type { LabContext } from '../context/context.ts';
 import { withExistingLabContext } from '../context/existing-lab.ts';
 import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
-import { catchLabError, getFirstLine } from '../doctor/checks/check.ts';
 import { describeOomKills } from '../doctor/checks/memory.ts';
 import {
   isLabAbsent,
@@ -15,7 +14,7 @@ import { type ActiveRun, readActiveRun } from '../context/run.ts';
 import { addLabSelectionFlags, emitNotice, type Session } from '../context/session.ts';
 import { isClusterManaged, applyClusterMembership } from '../drivers/manual-cluster.ts';
 import type { ClusterView } from '../drivers/clusters/view.ts';
-import { readClusterProblems } from '../drivers/cluster-health.ts';
+import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
 import { type ClusterProblem, formatProblemFix, listErrors } from '../drivers/clusters/problems.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
@@ -366,13 +365,7 @@ async function readProblems(
   // The cluster needs some seconds to notice that a guest is off or frozen.
   const online = view.troubles ? view.online : view.online.filter((name) => responding.includes(name));
   const host = on(guest ?? getPrimaryGuest(filterLabToNodes(lab)).name);
-  const problems = await catchLabError(() =>
-    readClusterProblems(lab, { host, on }, { view: { ...view, online }, withFenceDaemon: true }),
-  );
-  if (!(problems instanceof LabError)) return problems;
-  const message = `cannot tell whether the cluster is healthy: ${getFirstLine(problems.message)}`;
-  const fix = { message: 'find the cause', command: 'lab doctor' };
-  return [{ name: 'unreadable', area: 'membership', severity: 'pending', message, fix }];
+  return readClusterProblemsOrFailure(lab, { host, on }, { view: { ...view, online }, withFenceDaemon: true });
 }
 
 /** Returns the IDs of the resources that lab created for the shared disk. */

@@ -19,7 +19,7 @@ import { getDrivers } from '../drivers/index.ts';
 import { invalidInput, LabError, getErrorMessage } from '../model/errors.ts';
 import { pollIgnoringFailures } from '../util/poll.ts';
 import { readRunningPid } from '../sandbox/running-pid.ts';
-import { readClusterProblems } from '../drivers/cluster-health.ts';
+import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
 import { type ClusterError, describeProblems, formatProblemFixes, listErrors } from '../drivers/clusters/problems.ts';
 import { wasFencedSince } from '../drivers/clusters/view.ts';
 
@@ -121,11 +121,13 @@ function createFencingProblemFinder(guest: string): ProblemFinder {
 async function awaitHealthyCluster(context: LabContext, timeoutMs: number): Promise<void> {
   const { lab, hosts, session } = context;
   const on = (name: string) => hosts.host(name);
+  // Reject a missing resource file now. No amount of waiting would help.
+  lab.resources?.read();
   let errors: readonly ClusterError[] = [];
   const findProblem: ProblemFinder = async (view, node) => {
-    const found = listErrors(await readClusterProblems(lab, { host: on(node), on }, { view, withFenceDaemon: true }));
-    errors = found;
-    return describeProblems(found) || undefined;
+    const problems = await readClusterProblemsOrFailure(lab, { host: on(node), on }, { view, withFenceDaemon: true });
+    errors = listErrors(problems);
+    return describeProblems(errors) || undefined;
   };
   // Also wait for the cluster to be idle, since it only starts resources on a node after the node has joined.
   await pollClusterView(context, findProblem, timeoutMs, { untilIdle: true }).catch((error: unknown) => {

@@ -1,5 +1,7 @@
 import { type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes, type NodesOnlyLab } from '../config/nodes.ts';
+import { catchLabError, getFirstLine } from '../doctor/checks/check.ts';
+import { LabError } from '../model/errors.ts';
 import type { HostReaders } from '../model/step.ts';
 import { isBootstrapComplete } from '../steps/bootstrap.ts';
 import { flatMapAsync } from '../util/async-arrays.ts';
@@ -61,6 +63,19 @@ export async function readClusterProblems(
   ]);
   const problems = [...membership, ...inDaemon, ...inBootstrap, ...inStack];
   return problemAreas.flatMap((area) => problems.filter((problem) => problem.area === area));
+}
+
+/** Like `readClusterProblems`, but returns a failed read as a problem. */
+export async function readClusterProblemsOrFailure(
+  lab: Lab,
+  readers: HostReaders,
+  options: HealthReadOptions,
+): Promise<readonly ClusterProblem[]> {
+  const problems = await catchLabError(() => readClusterProblems(lab, readers, options));
+  if (!(problems instanceof LabError)) return problems;
+  const message = `cannot tell whether the cluster is healthy: ${getFirstLine(problems.message)}`;
+  const fix = { message: 'find the cause', command: 'lab doctor' };
+  return [{ name: 'unreadable', area: 'membership', severity: 'pending', message, fix }];
 }
 
 async function readBootstrapProblems(lab: Lab, { host }: HostReaders): Promise<readonly ClusterProblem[]> {

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
 import { runLabProcess, createRunningLabCopy } from './process.ts';
@@ -34,4 +36,14 @@ test('waits for the cluster, for resources and for fencing', { timeout: 180_000 
   await runLab(['ssh', 'molly', ...hostArgs, '--', 'stonith_admin', '--reboot', 'frederick'], { cwd });
   expect(await wait('--fenced', 'frederick')).toMatchObject({ code: 0 });
   expect(await waitBriefly()).toEqual([1, 'lab: timed out after 5 s: missing from the cluster: frederick']);
+});
+
+test('rejects a missing resource file instead of waiting for the cluster', async () => {
+  const cwd = await createRunningLabCopy();
+  writeFileSync(join(cwd, 'lab.yaml'), 'cluster: { resources: gone.xml }');
+
+  const { code, stderr } = await runLab(['wait', '--within', '5s', ...hostArgs], { cwd });
+
+  expect(stderr).toMatch(/lab.yaml:1:\d+: cluster.resources: .*gone.xml does not exist/);
+  expect(code).toBe(2);
 });

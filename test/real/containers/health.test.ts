@@ -126,6 +126,18 @@ test.for([
   expect((await run('lab status')).output).toMatch(/^warning: /m);
 });
 
+test('if the cluster cannot be read, lab status and lab wait say why', async () => {
+  await restore();
+  for (const node of ['molly', 'frederick']) await lab.sh(node, 'rm /usr/sbin/cibadmin');
+  const reason = /cannot tell whether the cluster is healthy: .*cibadmin/;
+
+  const waited = await run('lab wait --within 15s');
+
+  expect(waited.output).toMatch(reason);
+  expect(waited.code).toBe(1);
+  expect((await run('lab status')).output).toMatch(reason);
+});
+
 test('lab down powers off a node that waits for a fencing, and says so', async () => {
   await restore();
   await loseNodeWithoutFencing();

@@ -13,7 +13,7 @@ const withFile: Lab = {
 
 /** Returns a new cluster's CIB after lab has applied these parts. Each is empty, as a resource file may be. */
 function buildCib(parts: readonly string[]): string {
-  let cib: string = initialCibFile.text;
+  let cib = initialCibFile.text;
   for (const part of parts) {
     const [write] = planCibUpdate(part, '<configuration/>', cib);
     if (write?.is === 'file') cib = decodeText(write.after);
