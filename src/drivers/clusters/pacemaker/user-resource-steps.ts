@@ -88,7 +88,7 @@ export function ensureResourcesUpdatedEarly(file: ResourceFileContext): Task {
     );
   // The second pass applies the commands' result.
   const waitPolicy = { ...createWaitPolicy(file), maxRetries: 1, mustKeepRunning: true };
-  return task({ title, waitPolicy, preview, isResourceFailure: true }, async (readers) => {
+  return task({ title, waitPolicy, preview, purpose: 'lab-file', isResourceFailure: true }, async (readers) => {
     const live = await findRespondingNode(readers, file.lab);
     const copies = await readCopiesToCorrect(file, readers, live);
     const changes = copies.length === 0 ? [] : await planFileChanges(file, readers, copies);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../../../recipes/index.ts';
 import { buildClusterChapters } from '../../../../recipes/pacemaker/index.ts';
+import { selectRestartChapters } from '../../../../recipes/runs/parts.ts';
 import { listChapterSteps } from '../../../../src/model/step.ts';
 import { toChangeRecord, formatChange } from '../../../../src/formats/change-output.ts';
 import { parseLab } from '../../../../src/drivers/parse-lab.ts';
@@ -36,6 +37,19 @@ test('lab up adds user resources, updates them with the file and keeps unmanaged
   const { stdout } = await sh('frederick', 'cibadmin -Q');
   expect(stdout).toContain('id="address-ip" name="ip" value="192.168.77.101"');
   expect(stdout).toContain('id="others"');
+});
+
+test('restarting a cluster, as a restore does, does not apply an edited file', async () => {
+  const { directory, hosts, sh } = await createRunningLab();
+  await up(directory, renderVirtualIp('192.168.77.100'));
+  await sh('frederick', 'systemctl stop pacemaker');
+  const read = () => Buffer.from(renderVirtualIp('192.168.77.101'));
+  const edited = { ...lab, resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
+
+  const { failed } = await runTestChapters(hosts, selectRestartChapters(buildRecipeChapters(edited)));
+
+  expect(failed).toEqual([]);
+  expect((await sh('frederick', 'cibadmin -Q')).stdout).toContain('name="ip" value="192.168.77.100"');
 });
 
 test('a resource stopped by its configuration is not a failure, and every lab up explains why', async () => {
