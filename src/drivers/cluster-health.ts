@@ -65,7 +65,7 @@ export async function readClusterProblems(
   return problemAreas.flatMap((area) => problems.filter((problem) => problem.area === area));
 }
 
-/** Like `readClusterProblems`, but returns a failed read as a problem. */
+/** Like `readClusterProblems`, but if a read fails, returns an `unreadable` problem instead of throwing. */
 export async function readClusterProblemsOrFailure(
   lab: Lab,
   readers: HostReaders,

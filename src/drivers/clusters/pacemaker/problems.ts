@@ -63,7 +63,7 @@ async function readFencingProblems(cluster: FencingContext): Promise<readonly Cl
 export function listUnappliedParts({ storage, resources }: Lab, cib: string): readonly ClusterProblem[] {
   const values = parseCibValues(cib);
   const isApplied = (name: string) => getClusterProperty(values, `lab-${name}`) !== undefined;
-  // The user has replaced lab's cluster with their own.
+  // Every cluster that lab creates has this property, so one without it was built by the user.
   if (!isApplied('fencing')) return [];
   return [
     ...(storage && !isApplied('storage') ? ['the shared disk has not been set up'] : []),
