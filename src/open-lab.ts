@@ -13,7 +13,8 @@ import { toStepRecord, type StepRecord } from './formats/change-output.ts';
 import { destroyLab } from './api/destroy.ts';
 import { runDoctor } from './api/doctor.ts';
 import { stopLab } from './api/down.ts';
-import { injectFault, type InjectedFault, clearAllFaults, type FaultOptions } from './experiment/faults/inject.ts';
+import { endFaults } from './experiment/faults/end.ts';
+import { injectFault, type InjectedFault, type FaultOptions } from './experiment/faults/inject.ts';
 import { runNoOpFenceTest } from './api/fence-test.ts';
 import { type Forward, forwardPort } from './api/forward.ts';
 import { createGuestShell, type GuestShell, type CallListener } from './api/guest-shell.ts';
@@ -99,7 +100,7 @@ export interface LabHandle {
     name: string,
     ...args: readonly string[] | readonly [...string[], FaultOptions]
   ) => Promise<InjectedFault>;
-  /** Clears all faults and returns their descriptions. */
+  /** Clears all faults, waits for any guest that this powers on to boot, and returns the faults' descriptions. */
   readonly endFaults: () => Promise<readonly string[]>;
   /**
    * Waits for a resource to run or for a guest to be fenced. By default, waits for the cluster to become healthy,
@@ -265,7 +266,7 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
         injectFault(context, name, words, checkOptions('fault', options)),
       );
     },
-    endFaults: () => trackWithContext(['fault end'], clearAllFaults),
+    endFaults: () => trackWithContext(['fault end'], endFaults),
     waitFor: (condition = {}) =>
       trackCall(['wait', ...toWaitArgs(condition)], () =>
         awaitClusterCondition(session, checkOptions('waitFor', condition)),

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
-import { injectFault, clearAllFaults } from '../../experiment/faults/inject.ts';
+import { endFaults } from '../../experiment/faults/end.ts';
+import { injectFault } from '../../experiment/faults/inject.ts';
 import { type LabContext, withLabContext } from '../../context/context.ts';
 import { faultsByName } from '../../experiment/faults/all.ts';
 import type { Fault } from '../../experiment/faults/fault.ts';
@@ -35,8 +36,7 @@ for (const [name, fault] of Object.entries(faultsByName)) {
 }
 command.addCommand(randomFaultSubcommand).addCommand(replayFaultSubcommand);
 addLabSubcommand(command, 'end', 'clear all active faults').action(async (_: unknown, invoked: Command) => {
-  for (const message of await withCommandContext(invoked, clearAllFaults))
-    process.stdout.write(`cleared: ${message}\n`);
+  for (const message of await withCommandContext(invoked, endFaults)) process.stdout.write(`cleared: ${message}\n`);
 });
 
 const withCommandContext = <T>(invoked: Command, work: (context: LabContext) => Promise<T>) =>

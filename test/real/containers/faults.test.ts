@@ -26,6 +26,19 @@ test("kill-resource finds a server that did not inherit its agent's environment"
   await lab.mustRun('up');
 });
 
+test('after lab fault end, a guest that lost power accepts a login, even if it boots slowly', async () => {
+  const dropIn = '/etc/systemd/system/ssh.service.d/slow.conf';
+  await lab.sh('frederick', `mkdir -p $(dirname ${dropIn}); printf '[Service]\\nExecStartPre=sleep 8\\n' > ${dropIn}`);
+  await lab.mustRun('fault', 'power', 'frederick');
+  await lab.mustRun('wait', '--fenced', 'frederick');
+
+  await lab.mustRun('fault', 'end');
+
+  const { exitCode, all } = await lab.run('ssh', 'frederick', '--', 'rm', dropIn);
+  expect(exitCode, all).toBe(0);
+  await lab.mustRun('up');
+});
+
 test('lab fault random fails if the service loses acknowledged writes', async () => {
   const forgetfulClients = ['--write', '/bin/true', '--read', '/bin/true'];
 
