@@ -17,6 +17,7 @@ setup:
       files: [ha.conf, pg_hba.conf]
 cluster:
   resources: resources.crm
+  health: health.sh
   # Runs once, on db1. Each command starts afresh, so it can be repeated after a failure or an interruption.
   bootstrap:
     - |

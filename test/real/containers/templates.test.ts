@@ -9,7 +9,7 @@ const names = [...templates.keys()].filter((name) => name !== 'drbd');
 const labs = ['bookworm', 'trixie'].flatMap((release) => names.map((name) => ({ name, release })));
 
 describe.for(labs)('the $name template on $release', ({ name, release }) => {
-  const { lab, start, path, connect, tryMistake, undoMistake, failOver } = createTemplateProject();
+  const { lab, start, path, inGuest, connect, tryMistake, undoMistake, failOver } = createTemplateProject();
 
   beforeAll(async () => {
     await lab('init', '--template', name);
@@ -42,6 +42,21 @@ describe.for(labs)('the $name template on $release', ({ name, release }) => {
 
     expect(exitCode, all).toBe(0);
     expect(await connect()).toMatchObject({ exitCode: 0 });
+  });
+
+  test.runIf(name === 'postgresql')('is healthy only while its replica can take over', async () => {
+    const alterReplica = (change: string) =>
+      inGuest('db2', `runuser -u postgres -- psql -c "alter system ${change}" -c 'select pg_reload_conf()'`);
+    await lab('up');
+
+    await alterReplica("set primary_conninfo = ''");
+    await expect
+      .poll(() => lab('status'), { timeout: 120_000, interval: 1000 })
+      .toMatch(/db2 is unhealthy: the replica has not caught up/);
+
+    await alterReplica('reset primary_conninfo');
+    await lab('wait');
+    expect(await inGuest('db2', 'crm_attribute --lifetime reboot --name master-pgsql --query --quiet')).toBe('100');
   });
 
   test.runIf(name === 'postgresql')('lets the former primary rejoin after a failover by hand', async () => {
