@@ -191,3 +191,13 @@ it('offers the templates before any other question', async () => {
 
   expect(readdirSync('.')).toContain('web.xml');
 });
+
+it("wraps the list of a template's files between words", async () => {
+  enterEmptyDirectory();
+  const terminal = createScriptedTerminal([]);
+  process.stdout.columns = 80;
+
+  await initLabFile({ template: 'postgresql', file: 'lab.yaml' });
+
+  expect(terminal.output()).toMatch(/^Wrote .{1,74}\n {2}resources\.crm and write\.sh\.$/m);
+});

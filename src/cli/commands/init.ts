@@ -9,6 +9,7 @@ import { MAX_GUESTS, generateGuestNames } from '../../config/schema/guests.ts';
 import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/initial-lab-yaml.ts';
 import { listTemplateFiles, nameLabAfterDirectory, templates } from '../../config/templates.ts';
 import { joinWithAnd } from '../../util/text.ts';
+import { wrapMessage } from '../layout.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { runPrompts } from '../prompts.ts';
 import { parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
@@ -83,9 +84,8 @@ async function copyTemplate(name: string): Promise<void> {
     const [path, text] = [basename(source), await readFile(source, 'utf8')];
     await createFile(path, path === 'lab.yaml' ? nameLabAfterDirectory(text, process.cwd()) : text);
   }
-  process.stdout.write(
-    `Wrote ${joinWithAnd(names)}.\nTo build the lab and test its failover, run: ${localizeCommands('lab check')}\n`,
-  );
+  const hint = `To build the lab and test its failover, run: ${localizeCommands('lab check')}`;
+  process.stdout.write(wrapMessage(`Wrote ${joinWithAnd(names)}.\n${hint}\n`, process.stdout));
 }
 
 const interruptedMessage = 'interrupted; nothing was written';
