@@ -3,8 +3,10 @@ import type { Status } from '../../src/index.ts';
 
 /* The expectations for a table of broken labs, whatever they run on. */
 
-/** Runs a shell command line that calls `lab`. */
-export type LineRunner = (line: string) => Promise<{ readonly code?: number | null; readonly output: string }>;
+/** Runs a shell command line that calls `lab`. `output` also includes stderr, where a slow command shows progress. */
+export type LineRunner = (
+  line: string,
+) => Promise<{ readonly code?: number | null; readonly stdout: string; readonly output: string }>;
 
 export interface BrokenLab {
   readonly name: string;
@@ -18,7 +20,7 @@ export interface BrokenLab {
   readonly skipped?: readonly string[];
 }
 
-const readStatus = async (run: LineRunner) => JSON.parse((await run('lab status --json')).output) as Status;
+const readStatus = async (run: LineRunner) => JSON.parse((await run('lab status --json')).stdout) as Status;
 
 /** Expects every command to call the lab healthy. */
 export async function expectHealthy(run: LineRunner): Promise<void> {

@@ -9,7 +9,7 @@ import { type BrokenLab, expectCommandsAgree, type LineRunner } from './broken-l
 const toRunner =
   ({ lab }: Project): LineRunner =>
   async (line) => {
-    let result = { code: 0 as number | null, output: '' };
+    let result = { code: 0 as number | null, stdout: '', output: '' };
     for (const call of line.split(' && ')) if (result.code === 0) result = await lab(call.replace(/^lab /, ''));
     return result;
   };

@@ -27,8 +27,8 @@ export class RealLab {
   async runLine(line: string) {
     const env = { ...environment, PATH: `${resolve('.')}:${process.env.PATH}` };
     const options = { cwd: this.directory, env, reject: false, stdin: 'ignore', all: true } as const;
-    const { exitCode, all } = await execa('sh', ['-c', line], options);
-    return { exitCode, all };
+    const { exitCode, stdout, all } = await execa('sh', ['-c', line], options);
+    return { exitCode, stdout, all };
   }
 
   /** Runs `lab`, expects success and returns its stdout. */

@@ -114,7 +114,7 @@ test('every command has a case', async () => {
 test.each(working)('lab %s works', async (line, output) => {
   const { lab } = await createRunningProject();
 
-  expect(await lab(line)).toEqual({ code: 0, output: expect.stringMatching(output) });
+  expect(await lab(line)).toMatchObject({ code: 0, output: expect.stringMatching(output) });
 });
 
 test('lab watch runs until it is interrupted, and leaves a report', async () => {
@@ -146,6 +146,6 @@ test.each(refusedBeforeBuilding)('lab %s refuses before it builds the lab', asyn
   addTestFile(cwd);
   const before = describeMachines();
 
-  expect(await lab(line)).toEqual({ code: 2, output: expect.stringMatching(reason) });
+  expect(await lab(line)).toMatchObject({ code: 2, output: expect.stringMatching(reason) });
   expect(describeMachines()).toEqual(before);
 });

@@ -39,7 +39,7 @@ test.each([
   const { lab, at } = await createProject(minimalConfig);
   writeFileSync(at('dom0', '/etc/xen/xend-config.sxp'), setting);
 
-  expect(await lab('up --dry-run')).toEqual({ code: 1, output: expect.stringContaining(message) });
+  expect(await lab('up --dry-run')).toMatchObject({ code: 1, output: expect.stringContaining(message) });
 });
 
 test.each([

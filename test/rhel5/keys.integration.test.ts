@@ -207,7 +207,7 @@ test('a lab can copy prebuilt images, but only if their checksum matches', async
   for (const line of ['mkdir /srv', 'mv /guests/default.img /srv/rhel5.img', 'rm /etc/xen/Default'])
     await world.sh('dom0', line);
 
-  expect(await project.lab('up')).toEqual({ code: 1, output: expect.stringContaining('did NOT match') });
+  expect(await project.lab('up')).toMatchObject({ code: 1, output: expect.stringContaining('did NOT match') });
 
   const sha256 = hash('sha256', readFileSync(project.at('dom0', '/srv/rhel5.img')));
   writeFileSync(join(project.cwd, 'lab.yaml'), JSON.stringify({ ...minimalConfig, ...withCopiedImages(sha256) }));
@@ -218,6 +218,6 @@ test.each(refused)('%j is refused with the reason before any change', async (con
   const { lab, describeMachines } = await createProjectWithFiles(config);
   const before = describeMachines();
 
-  expect(await lab('up')).toEqual({ code: 2, output: expect.stringMatching(reason) });
+  expect(await lab('up')).toMatchObject({ code: 2, output: expect.stringMatching(reason) });
   expect(describeMachines()).toEqual(before);
 });

@@ -23,7 +23,7 @@ function openProject(cwd: string) {
     /** Runs a lab command line and returns its exit code with all its output. */
     lab: async (line: string) => {
       const { code, stdout, stderr } = await runLab(splitWords(line), { cwd, LAB_HOST: `simulated:${world}` });
-      return { code, output: stdout + stderr };
+      return { code, stdout, output: stdout + stderr };
     },
     /** Describes the machines' files and what is running, so that a test can show that nothing has changed. */
     describeMachines: () => {

@@ -7,8 +7,8 @@ import { address, buildPacemakerLab, web } from './configurations.ts';
 
 const lab = new CheckedLab('health', '');
 const run = async (line: string) => {
-  const { exitCode, all } = await lab.runLine(line);
-  return { code: exitCode, output: all };
+  const { exitCode, stdout, all } = await lab.runLine(line);
+  return { code: exitCode, stdout, output: all };
 };
 const files = buildPacemakerLab({
   resources: `<group id="site">${address()}${web()}</group>`,
