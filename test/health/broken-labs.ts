@@ -3,7 +3,7 @@ import type { Status } from '../../src/index.ts';
 
 /* The expectations for a table of broken labs, whatever they run on. */
 
-/** Runs a shell command line that calls `lab`. `output` also includes stderr, where a slow command shows progress. */
+/** Runs a shell command line that calls `lab`. `output` combines stdout and stderr, so parse JSON from `stdout`. */
 export type LineRunner = (
   line: string,
 ) => Promise<{ readonly code?: number | null; readonly stdout: string; readonly output: string }>;
