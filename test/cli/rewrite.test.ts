@@ -69,9 +69,10 @@ const invalidArguments: readonly (readonly [readonly string[], string])[] = [
   [['--disk', '/b,raw,xvda', '--disk', '/c,raw,xvda'], '--disk: device xvda is specified twice'],
   [['--vif', 'mac=01:00:5e:0:0:0'], '01:00:5e'],
   [['--vif', 'brigde=br0'], '--vif: unknown vif key "brigde"'],
-  [['/nowhere'], '/nowhere: cannot read the file: ENOENT'],
-  [['a\0b'], 'cannot read the file'],
-  [['/tmp'], '/tmp: cannot read the file: EISDIR'],
+  [['/nowhere'], '/nowhere: does not exist'],
+  [['/dev/zero'], '/dev/zero: is larger than 1 MiB, the limit for a domain file'],
+  [['a\0b'], 'cannot be read'],
+  [['/tmp'], '/tmp: cannot be read: EISDIR'],
 ];
 
 it.each(invalidArguments)('rejects %j', async (args, expectedMessage) => {

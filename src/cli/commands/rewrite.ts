@@ -1,7 +1,6 @@
-import { readFile } from 'node:fs/promises';
-import { buffer } from 'node:stream/consumers';
+import { createReadStream } from 'node:fs';
 import { Command } from 'commander';
-import { invalidInput } from '../../model/errors.ts';
+import { readUserStream } from '../../util/user-files.ts';
 import { printMessage } from '../layout.ts';
 import { readProgressLine } from '../progress-line.ts';
 import {
@@ -41,19 +40,17 @@ Examples:
   )
   .action(async (file: string, options: RewriteOptions) => {
     const displayName = file === '-' ? 'stdin' : file;
-    const bytes = await (file === '-' ? readStdin() : readFile(file)).catch((error: unknown) => {
-      throw invalidInput(displayName, `cannot read the file: ${(error as Error).message}`);
-    });
-    const result = rewriteDomainFile(bytes, options, displayName);
+    const text = await (file === '-'
+      ? readStdin()
+      : readUserStream(() => createReadStream(file), file, 'a domain file'));
+    const result = rewriteDomainFile(Buffer.from(text), options, displayName);
     process.stdout.write(result.bytes);
     for (const item of result.shared) printMessage(`the clone still shares ${item} with the original`);
   });
 
-async function readStdin(): Promise<Buffer> {
+async function readStdin(): Promise<string> {
   if (process.stdin.isTTY) process.stderr.write('lab: reading from stdin; press Ctrl-D to finish\n');
   // Show that lab is waiting for stdin, except on a terminal, where that would interfere with typing.
   const end = process.stdin.isTTY ? undefined : readProgressLine.begin('stdin');
-  const bytes = await buffer(process.stdin);
-  end?.();
-  return bytes;
+  return readUserStream(() => process.stdin, 'stdin', 'a domain file').finally(end);
 }
