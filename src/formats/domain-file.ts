@@ -1,126 +1,172 @@
 import { isDeepStrictEqual } from 'node:util';
 import { invalidInput, InvalidInputError, type Diagnostic, getLocationAtOffset } from '../model/errors.ts';
+import {
+  decodeAtom,
+  type DomainLine,
+  type DomainToken,
+  getTokenEnd,
+  type LiteralAssignment,
+  parseLiteralAssignment,
+  splitDomainFile,
+} from './domain-syntax.ts';
 
 /*
- * Xen domain config files. xm executes them as Python, while xl has its own parser. lab reads and edits only
- * statements that mean the same to both: `key += list`, and `key = value` where the value is a string, an integer
- * or a list of strings. Everything else is left untouched.
+ * Reads and edits Xen domain config files. lab understands every assignment that xl accepts. xm also executes
+ * Python code, which lab leaves untouched: a key that the code may set has an unknown value.
  */
 
-const STRING = String.raw`"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"|'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'`;
-const COMMENT = String.raw`#[^\n]*`;
-/** Whitespace, including backslash line continuations. */
-const SPACE = String.raw`(?:[ \t]|\\\r?\n)*`;
-/** Whitespace and comments between list items. A list may span several lines. */
-const GAP = String.raw`(?:\s|\\\r?\n|${COMMENT}\n)*`;
-const LIST = String.raw`\[${GAP}(?:(?:${STRING})${GAP},${GAP})*(?:(?:${STRING})${GAP})?\]`;
-/** Integers may be octal (010) or hexadecimal (0x10). */
-const VALUE = String.raw`${STRING}|0[0-7]*|0[xX][\da-fA-F]+|[1-9]\d*|${LIST}`;
-
-/**
- * Matches `key = value` up to the end of the line, or up to a semicolon followed by another statement. The first
- * line may start with a byte order mark (\uFEFF). The `m` flag is avoided because JavaScript recognises line
- * terminators that Python does not.
- */
-const ASSIGNMENT = [
-  String.raw`(?<before>(?<=^\uFEFF?|[\n;])(?<indent>[ \t]*)(?<key>[A-Za-z_]\w*)${SPACE}(?<adds>\+)?=${SPACE})`,
-  String.raw`(?<source>${VALUE})`,
-  String.raw`(?:(?:${SPACE};)?${SPACE}(?:#[^\n]*?)?(?=\r*(?:\n|$))|(?=${SPACE};))`,
-].join('');
-/** A triple-quoted Python string, which may span several lines. */
-const LONG_STRING = String.raw`"""[^]*?"""|'''[^]*?'''`;
-/** An identifier anywhere else in the file, where Python code may modify the key of that name. */
-const NAME = String.raw`(?<![\w.])(?<name>[A-Za-z_]\w*)`;
-/** The start of an unterminated string. What follows it on the line is not known to be a statement. */
-const STRAY_QUOTE = `["']`;
-/** Comments and strings are matched before NAME, so identifiers inside them are ignored. */
-const TOKENS = new RegExp([ASSIGNMENT, COMMENT, LONG_STRING, STRING, STRAY_QUOTE, NAME].join('|'), 'g');
-/** Python code that can set any key, even one that the file never mentions. */
-const DYNAMIC_CODE = /^(?:execfile|exec|globals|locals|vars)\b|^import\s*\*/;
-const STRINGS_AND_COMMENTS = new RegExp(`${STRING}|${COMMENT}`, 'g');
-
-/**
- * Matches the start of a Python block. If there is one, indented assignments may not run, so their values are
- * unknown.
- */
-const BLOCK = /^[ \t]*(?:if|for|while|def|try|with)\b/m;
-
+/** A list holds the text of its strings and numbers, as in xl. Nested lists, which only vnuma uses, are flattened. */
 export type DomainConfigValue = string | number | readonly string[];
 
-/** The last assignment to a key. */
+interface Assignment extends LiteralAssignment {
+  readonly line: DomainLine;
+}
+
+/** What a file says about a key. */
 interface Entry {
-  /** The offset in the text. */
+  /** The offset of the last statement that sets the key, or of the code that may set it. */
   readonly start: number;
-  /** The offsets of its lines. Semicolon-separated statements share this object. */
-  readonly lines: { readonly start: number; end: number };
-  /** Undefined if the key is not set by a plain `key = value`. */
+  /** Undefined if it is unknown. */
   readonly value: DomainConfigValue | undefined;
-  /** The parts of the assignment: `name = ` and `"molly"`. */
-  readonly before: string;
-  readonly source: string;
-  /** For `+=`: the assignment that this one adds to. `value` has the items of both. */
-  readonly earlier?: Entry;
+  /** The last `key = …` and each `key += …` after it. Empty if code may have set the key since. */
+  readonly assignments: readonly Assignment[];
+}
+
+/** Python code that can set any key, even one that the file never mentions. */
+const isDynamicCode = ({ text }: DomainToken, next?: DomainToken) =>
+  ['execfile', 'exec', 'globals', 'locals', 'vars'].includes(text) || (text === 'import' && next?.text === '*');
+
+const blockKeywords = ['if', 'for', 'while', 'def', 'class', 'try', 'with'];
+const bindingKeywords = ['for', 'import', 'del', 'def', 'class', 'as', 'except', 'global'];
+
+const startsBlock = ({ statements: [tokens = []] }: DomainLine) =>
+  blockKeywords.includes(tokens[0]?.text ?? '') && !parseLiteralAssignment(tokens);
+
+/** Returns the index of the first token from which a Python statement cannot assign to a name. */
+function findReadOnlyPart(tokens: readonly DomainToken[]): number {
+  if (tokens.some(({ text }) => bindingKeywords.includes(text))) return tokens.length;
+  return tokens.findLastIndex(({ kind, text }) => kind === 'operator' && text.endsWith('=')) + 1;
+}
+
+/** Follows the statements in order, and collects the assignments that determine each key. */
+function traceAssignments(text: string, lines: readonly DomainLine[]) {
+  const hasBlocks = lines.some(startsBlock);
+  const keys = new Map<string, { start: number; assignments: Assignment[] }>();
+  /** The offset of the last code that can set any key. */
+  let dynamicCodeStart: number | undefined;
+  const assign = (assignment: Assignment) => {
+    const { text: key, start } = assignment.key;
+    const earlier = keys.get(key);
+    if (assignment.operator.text === '=' || (!earlier && dynamicCodeStart === undefined))
+      return keys.set(key, { start, assignments: [assignment] });
+    const assignments = earlier && earlier.start > (dynamicCodeStart ?? -1) ? earlier.assignments : [];
+    if (assignments.length > 0) assignments.push(assignment);
+    return keys.set(key, { start, assignments });
+  };
+  for (const line of lines) {
+    // An indented statement may be in a block that does not run, and so may one that follows code on its line.
+    let runs = !hasBlocks || !/[ \t\f]/.test(text.charAt(line.start));
+    for (const tokens of line.statements) {
+      const assignment = runs && parseLiteralAssignment(tokens);
+      if (assignment) {
+        assign({ ...assignment, line });
+        continue;
+      }
+      runs = false;
+      const readOnlyPart = findReadOnlyPart(tokens);
+      for (const [n, token] of tokens.entries()) {
+        if (token.kind !== 'name' || tokens[n - 1]?.text === '.') continue;
+        if (isDynamicCode(token, tokens[n + 1])) dynamicCodeStart = token.start;
+        const [name = ''] = token.text.split('.', 1);
+        // Code that can see a list can change it, but strings and numbers are immutable.
+        const isOnlyRead = n >= readOnlyPart && keys.get(name)?.assignments[0]?.depth === 0;
+        if (!isOnlyRead) keys.set(name, { start: token.start, assignments: [] });
+      }
+    }
+  }
+  return { keys, dynamicCodeStart };
+}
+
+/** Returns undefined if xl and Python would disagree about the value, or both reject it. */
+function evaluate(assignments: readonly LiteralAssignment[]): DomainConfigValue | undefined {
+  const atoms = assignments.flatMap((assignment) => assignment.atoms);
+  const texts = atoms.map(decodeAtom);
+  if (assignments.length === 0 || !texts.every((text) => text !== undefined)) return undefined;
+  if (assignments.every(({ depth }) => depth > 0)) return texts;
+  if (assignments.some(({ depth }) => depth > 0)) return undefined;
+  const text = texts.join('');
+  if (atoms.some(({ kind }) => kind === 'string')) return text;
+  // Python adds numbers, and xl joins their digits.
+  if (atoms.length > 1) return undefined;
+  // 010 is octal. JavaScript reads it as octal only if it is written 0o10.
+  const number = /^(?:\d+|0x.+)$/i.test(text) ? Number(text.replace(/^0(?=\d)/, '0o')) : NaN;
+  return Number.isSafeInteger(number) ? number : text;
 }
 
 /**
- * Parses a Xen domain config file into the last assignment to each key.
+ * Reads any text as a domain config file, without rejecting it.
  * @param file - the filename to show in messages
- * @throws InvalidInputError if the text is in another format
  */
-export function parseDomainFile(text: string, file: string): ReadonlyMap<string, Entry> {
+export function inspectDomainFile(text: string, file: string) {
+  const { lines, problem } = splitDomainFile(text);
+  const { keys, dynamicCodeStart } = traceAssignments(text, lines);
+  const entries = new Map<string, Entry>();
+  for (const [key, { start, assignments: all }] of keys) {
+    const assignments = start > (dynamicCodeStart ?? -1) ? all : [];
+    entries.set(key, { start, assignments, value: evaluate(assignments) });
+  }
+  const locate = (offset: number) => getLocationAtOffset(text, offset, file);
+  const tokens = lines.flatMap(({ statements }) => statements.flat());
+  return {
+    entries: entries as ReadonlyMap<string, Entry>,
+    /** The first character, which tells other formats apart. Comments and whitespace do not count. */
+    firstCharacter: tokens[0]?.text[0],
+    /** The names that are followed by `=` or `+=`, even in code and after a syntax error. */
+    assignedKeys: new Set(tokens.filter((_, n) => /^\+?=$/.test(tokens[n + 1]?.text ?? '')).map(({ text }) => text)),
+    /** The first thing that neither xl nor xm would accept. The entries cannot be trusted if there is one. */
+    syntaxError: problem && { place: locate(problem.start), message: problem.message, hint: problem.hint },
+    /** Explains why a key's value is unknown. Returns undefined if it is known, or certainly not set. */
+    explainUnknown(key: string): Diagnostic | undefined {
+      const entry = entries.get(key);
+      const start = entry?.start ?? dynamicCodeStart;
+      if (start === undefined || entry?.value !== undefined) return undefined;
+      return {
+        place: locate(start),
+        message: entry ? `\`${key}\` is not a plain string, number or list` : `this Python code may set \`${key}\``,
+        hint: `add \`${key} = …\` with a literal value after any Python code (lab does not execute Python)`,
+      };
+    },
+  };
+}
+
+export type InspectedDomainFile = ReturnType<typeof inspectDomainFile>;
+
+/** @throws InvalidInputError if the text is in another format or has a syntax error */
+function inspectValidDomainFile(text: string, file: string): InspectedDomainFile {
+  const inspected = inspectDomainFile(text, file);
   // These leading characters indicate JSON, a xend S-expression or XML.
-  if (/^[[{(<]/.test(text.replace(/^(?:\s+|#[^\n]*)*/, ''))) {
+  if (/[[{(<]/.test(inspected.firstCharacter ?? '')) {
     const hint = 'domain config files contain lines such as name = "molly" and are usually in /etc/xen';
     throw invalidInput(file, 'not a Xen domain config file', hint);
   }
-  const hasBlocks = BLOCK.test(text);
-  const entries = new Map<string, Entry>();
-  // The offset of the last code that can set any key, which invalidates all earlier assignments.
-  let lastDynamicCode = 0;
-  let previous: { readonly lines: Entry['lines']; readonly runs: boolean } | undefined;
-  for (const { 0: match, index: start, groups = {} } of text.matchAll(TOKENS)) {
-    const { key, name, indent, adds, before = '', source = '' } = groups;
-    // A statement after a semicolon runs if the preceding assignment does. After any other code, this is unknown.
-    const followsSemicolon = key !== undefined && text[start - 1] === ';';
-    const lines = (followsSemicolon ? previous?.lines : undefined) ?? { start, end: start };
-    const runs = followsSemicolon ? previous?.runs === true : !hasBlocks || indent === '';
-    previous = key === undefined ? undefined : { lines, runs };
-    lines.end = start + match.length;
-    if (key !== undefined) {
-      const assigned = runs ? parseValue(source) : undefined;
-      const earlier = adds ? entries.get(key) : undefined;
-      // Python code between the two may have changed the earlier list.
-      const earlierValue = earlier && earlier.start >= lastDynamicCode ? earlier.value : undefined;
-      const value = adds ? concatLists(earlierValue, assigned) : assigned;
-      entries.set(key, { start, lines, value, before, source, earlier });
-    } else if (name !== undefined) {
-      if (DYNAMIC_CODE.test(text.slice(start, start + 20))) lastDynamicCode = start;
-      entries.set(name, { start, lines, value: undefined, before, source });
-    }
-  }
-  for (const [key, entry] of entries)
-    if (entry.start < lastDynamicCode) entries.set(key, { ...entry, value: undefined });
-  return entries;
+  if (inspected.syntaxError) throw new InvalidInputError([inspected.syntaxError]);
+  return inspected;
 }
 
-const concatLists = (first?: DomainConfigValue, second?: DomainConfigValue) =>
-  typeof first === 'object' && typeof second === 'object' ? [...first, ...second] : undefined;
+/**
+ * Parses a Xen domain config file into what it says about each key.
+ * @param file - the filename to show in messages
+ * @throws InvalidInputError if the text is in another format or has a syntax error
+ */
+export const parseDomainFile = (text: string, file: string): ReadonlyMap<string, Entry> =>
+  inspectValidDomainFile(text, file).entries;
 
 /**
  * Parses the values in a domain config file. Keys set by Python code map to undefined.
- * @throws InvalidInputError if the text is in another format
+ * @throws InvalidInputError if the text is in another format or has a syntax error
  */
 export const parseDomainFileValues = (text: string, file: string): ReadonlyMap<string, DomainConfigValue | undefined> =>
   new Map([...parseDomainFile(text, file)].map(([key, { value }]) => [key, value]));
-
-function parseValue(source: string): DomainConfigValue {
-  // In Python 2, 010 is octal. JavaScript reads it as octal only if it is written 0o10.
-  if (/^\d/.test(source)) return Number(source.replace(/^0(?=\d)/, '0o'));
-  const strings = (source.match(STRINGS_AND_COMMENTS) ?? [])
-    .filter((part) => !part.startsWith('#'))
-    .map((part) => part.slice(1, -1).replace(/\\(["'\\])/g, '$1'));
-  return source.startsWith('[') ? strings : (strings[0] ?? '');
-}
 
 /** The values to set. Missing keys are appended in this order, and all other keys are left unchanged. */
 export type DomainEdits = Readonly<Record<string, DomainConfigValue | undefined>>;
@@ -133,122 +179,128 @@ export interface DomainEditOptions {
   readonly notes?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** Replaces the text between two offsets. */
+interface Splice {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
 /**
  * Edits an xm or xl domain config file, changing only the lines whose values differ.
  * @throws InvalidInputError if Python code sets one of the keys, a string contains control characters, or the file
- *   is in another format
+ *   is in another format or has a syntax error
  */
 export function editDomainFile(
   text: string,
   edits: DomainEdits,
   { file, annotate, notes = {} }: DomainEditOptions,
 ): string {
-  const entries = parseDomainFile(text, file);
+  const inspected = inspectValidDomainFile(text, file);
   const lineBreak = /\r(?:\n|$)/.test(text) ? '\r\n' : '\n';
   const diagnostics: Diagnostic[] = [];
-  const splices: { start: number; end: number; text: string }[] = [];
-  /** The comments to insert above each line, keyed by the line's offset. */
-  const comments = new Map<number, readonly string[]>();
+  const splices: Splice[] = [];
+  /** The comments to insert above each line. */
+  const comments = new Map<DomainLine, string[]>();
   const added: string[] = [];
   for (const [key, value] of Object.entries(edits)) {
-    const entry = entries.get(key);
+    const entry = inspected.entries.get(key);
     if (value === undefined || (entry && isDeepStrictEqual(entry.value, value))) continue;
     const remarks = annotate ? (notes[key] ?? []).map(commentOut) : [];
-    if (!entry) {
-      added.push(...remarks, `${key} = ${renderValue(value, file)}`);
-    } else if (entry.value === undefined) {
-      const message = `\`${key}\` is not a plain string, number or list`;
-      const where = 'after any Python code (lab does not execute Python)';
-      const hint = `add \`${key} = …\` with a literal value ${where}`;
-      diagnostics.push({ place: getLocationAtOffset(text, entry.start, file), message, hint });
-    } else {
-      for (const [{ start, lines, before, source }, part] of splitAcrossAssignments(entry, value)) {
-        if (isDeepStrictEqual(parseValue(source), part)) continue;
-        const inPlace = annotate ? undefined : editListInPlace(source, part, file, lineBreak);
-        const old = comments.get(lines.start) ?? (annotate ? getLines(text, lines).map(commentOut) : []);
-        comments.set(lines.start, [...old, ...(annotate || inPlace ? remarks : extractComments(source))]);
-        const valueStart = start + before.length;
-        const rendered = inPlace ?? renderValue(part, file, source).replaceAll('\n', lineBreak);
-        splices.push({ start: valueStart, end: valueStart + source.length, text: rendered });
+    // A literal can be replaced without knowing its value, unless the caller may have meant to keep its items.
+    const isReplaceable = typeof value !== 'object' && entry?.assignments.length === 1;
+    const unknown = isReplaceable ? undefined : entry && inspected.explainUnknown(key);
+    if (!entry) added.push(...remarks, `${key} = ${renderValue(value, file)}`);
+    else if (unknown) diagnostics.push(unknown);
+    else {
+      for (const [assignment, part] of splitAcrossAssignments(entry.assignments, value)) {
+        const { line, operator, start, end } = assignment;
+        const inPlace = annotate ? undefined : editListInPlace(text, assignment, part, file, lineBreak);
+        const rendered = () => renderValue(part, file, text.slice(start, end)).replaceAll('\n', lineBreak);
+        // A list that is written anew loses its comments, so they move above the assignment.
+        const moved = () => line.comments.filter((comment) => comment.start > start && comment.start < end);
+        const above = comments.getOrInsertComputed(line, () =>
+          annotate ? text.slice(line.start, line.end).split(/\r?\n/).map(commentOut) : [],
+        );
+        for (const remark of annotate || inPlace ? remarks : moved().map((comment) => comment.text.trimEnd()))
+          above.push(remark);
+        if (operator.text === '+=' && !isListEdit(entry.assignments, value))
+          splices.push({ start: operator.start, end: getTokenEnd(operator), text: '=' });
+        splices.push({ start, end, text: inPlace ?? rendered() });
       }
     }
   }
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
-  for (const [start, lines] of comments)
+  for (const [{ start }, lines] of comments)
     splices.push({ start, end: start, text: lines.map((line) => line + lineBreak).join('') });
 
-  // Apply the splices back to front, because their offsets refer to the original text.
-  let edited = splices
-    .toSorted((a, b) => a.start - b.start)
-    .reduceRight(
-      (rest, { start, end, text: replacement }) => rest.slice(0, start) + replacement + rest.slice(end),
-      text,
-    );
+  let edited = applySplices(text, { start: 0, end: text.length }, splices);
   // A trailing backslash would continue onto the appended line.
   const needsLineBreak = edited !== '' && (!edited.endsWith('\n') || /\\\r?\n$/.test(edited));
   if (added.length > 0 && needsLineBreak) edited += lineBreak;
   return edited + added.map((line) => line + lineBreak).join('');
 }
 
-/** Distributes a value over `key = …` and each `key += …`. New items go to the last assignment. */
+/** Returns a range of the text, with the splices applied. */
+function applySplices(text: string, range: Omit<Splice, 'text'>, splices: readonly Splice[]): string {
+  const sorted = splices.toSorted((a, b) => a.start - b.start);
+  const pieces = sorted.map((splice, n) => text.slice(sorted[n - 1]?.end ?? range.start, splice.start) + splice.text);
+  return pieces.join('') + text.slice(sorted.at(-1)?.end ?? range.start, range.end);
+}
+
+const isListEdit = (assignments: readonly Assignment[], value: DomainConfigValue): value is readonly string[] =>
+  typeof value === 'object' && assignments[0]?.depth !== 0;
+
+/**
+ * Distributes a list over `key = …` and each `key += …`, and returns those that change. New items go to the last
+ * assignment, which also takes the whole of any other value.
+ */
 function splitAcrossAssignments(
-  entry: Entry,
+  assignments: readonly Assignment[],
   value: DomainConfigValue,
-): readonly (readonly [Entry, DomainConfigValue])[] {
-  const { earlier } = entry;
-  if (typeof earlier?.value !== 'object' || typeof value !== 'object') return [[entry, value]];
-  const { length } = earlier.value;
-  return [...splitAcrossAssignments(earlier, value.slice(0, length)), [entry, value.slice(length)]];
+): readonly (readonly [Assignment, DomainConfigValue])[] {
+  if (!isListEdit(assignments, value)) return assignments.slice(-1).map((assignment) => [assignment, value]);
+  let count = 0;
+  return assignments.flatMap((assignment, n) => {
+    const part = value.slice(count, n === assignments.length - 1 ? undefined : count + assignment.atoms.length);
+    count += part.length;
+    return isDeepStrictEqual(evaluate([assignment]), part) ? [] : [[assignment, part] as const];
+  });
 }
 
 /**
  * Updates and appends list items, preserving the layout, comments and other items.
- * @returns undefined unless the old value is a non-empty list and the new list is at least as long
+ * @returns the new literal, or undefined unless the old one is a flat, non-empty list and the new list is at least
+ *   as long
  */
 function editListInPlace(
-  source: string,
+  text: string,
+  { start, end, depth, atoms }: Assignment,
   value: DomainConfigValue,
   file: string,
   lineBreak: string,
 ): string | undefined {
-  const old = parseValue(source);
-  if (typeof old !== 'object' || typeof value !== 'object' || old.length === 0 || value.length < old.length)
-    return undefined;
-  let count = 0;
-  let last = { start: 0, end: 0 };
-  const edited = source.replace(STRINGS_AND_COMMENTS, (part, start: number) => {
-    if (part.startsWith('#')) return part;
-    const n = count++;
-    last = { start, end: start + part.length };
-    return value[n] === old[n] ? part : renderValue(value[n] ?? '', file);
+  const last = atoms.at(-1);
+  if (depth !== 1 || !last || typeof value !== 'object' || value.length < atoms.length) return undefined;
+  const splices = atoms.flatMap((atom, n) => {
+    const item = value[n] ?? '';
+    if (item === decodeAtom(atom)) return [];
+    return { start: atom.start, end: getTokenEnd(atom), text: renderValue(item, file) };
   });
-  const added = value.slice(old.length).map((item) => renderValue(item, file));
-  if (added.length === 0) return edited;
-  const rest = source.slice(last.end);
-  const head = edited.slice(0, -rest.length);
-  const indent = source.slice(source.lastIndexOf('\n', last.start) + 1, last.start);
+  const head = applySplices(text, { start, end: getTokenEnd(last) }, splices);
+  const rest = text.slice(getTokenEnd(last), end);
+  const added = value.slice(atoms.length).map((item) => renderValue(item, file));
+  if (added.length === 0) return head + rest;
+  const indent = text.slice(Math.max(start, text.lastIndexOf('\n', last.start) + 1), last.start);
   const gap = indent.trim() === '' ? lineBreak + indent : ' ';
   // A comment after the last item stays with it.
-  const [, comma, comment] = /^(?:[ \t]*(,))?([ \t]*#[^\n]*?)\r*\n/.exec(rest) ?? [];
+  const [beforeLineBreak = '', comma = '', comment] = /^(?:[ \t]*(,))?([ \t]*#[^\n]*(?<!\r))/.exec(rest) ?? [];
   if (comment === undefined) return [head, ...added].join(`,${gap}`) + rest;
   const below = gap === ' ' ? `${lineBreak}  ` : gap;
-  const afterComment = rest.slice(rest.indexOf(comment) + comment.length);
-  return `${head},${comment}${below}${added.join(`,${below}`)}${comma ?? ''}${afterComment}`;
-}
-
-/** Returns the lines between two offsets, including the remainder of the last line. */
-function getLines(text: string, { start, end }: Entry['lines']): readonly string[] {
-  const [rest = ''] = /^[^\n]*?(?=\r*(?:\n|$))/.exec(text.slice(end)) ?? [];
-  return (text.slice(start, end) + rest).split(/\r?\n/);
+  return `${head},${comment}${below}${added.join(`,${below}`)}${comma}${rest.slice(beforeLineBreak.length)}`;
 }
 
 const commentOut = (line: string) => (line.trim() === '' ? `#${line}` : `# ${line}`);
-
-/** Returns the comments inside a list. They are moved above the assignment, since the rewritten list has none. */
-function extractComments(source: string): readonly string[] {
-  const parts = source.match(STRINGS_AND_COMMENTS) ?? [];
-  return parts.filter((part) => part.startsWith('#')).map((comment) => comment.trimEnd());
-}
 
 /**
  * Renders a value as a Python literal.
@@ -262,7 +314,8 @@ function renderValue(value: DomainConfigValue, file: string, oldSource = ''): st
       ? ['[', ...items.map((item) => `  ${item},`), ']'].join('\n')
       : `[ ${items.join(', ')} ]`;
   }
-  if (!/[\p{Cc}\p{Cs}]/u.test(value)) return `"${value.replace(/["\\]/g, '\\$&')}"`;
+  const escaped = value.replace(/["\\]/g, '\\$&').replaceAll('\t', '\\t');
+  if (!/[\p{Cc}\p{Cs}]/u.test(escaped)) return `"${escaped}"`;
   const message = `${JSON.stringify(value)} contains a control character`;
   throw invalidInput(file, message, 'domain config files support only single-line strings');
 }

@@ -31,6 +31,17 @@ describe('reading', () => {
     ['x = 0x10', 16],
     ['x = \\\r\n  [ \\\n"a" ]', ['a']],
     ['execfile("/etc/xen/site.py")\nimport os\nx = 1', 1],
+    ['y = 512; x = "a"', 'a'],
+    [';; x = "a";', 'a'],
+    ['vif.default.bridge = "b"; x = 1', 1],
+    ['x = [ 2, "3", 0x4 ]', ['2', '3', '0x4']],
+    ['x = [ ["a", "b"], [], ["c"] ]', ['a', 'b', 'c']],
+    ['x = 08', '08'],
+    ['x = 1e3', '1e3'],
+    ['x = "a\\tb\\\\n"', 'a\tb\\n'],
+    ['x = "a"\nx += " b"', 'a b'],
+    ['x += ["a"]', ['a']],
+    ['x = "web"\ndisk = [ "phy:/dev/vg/%s,xvda,w" % x ]', 'web'],
   ])('%j is a plain value', (text, value) => expect(parseValue(text)).toEqual(value));
 
   test.each([
@@ -43,8 +54,11 @@ describe('reading', () => {
     'x = True',
     'x = "a",',
     'x = ["a"] + ["b"]',
-    'x = [["a"]]',
-    'x = "a',
+    'x = "\\101"',
+    'x = "a"\nx += ["b"]',
+    'x = ["a"]\ny = x',
+    'x = 1\ny = [x for x in z]',
+    'execfile("/etc/xen/site.py")\nx += ["a"]',
     'x = 1\nx += 1',
     'f(); x = 1',
     'x = 1\nif y: x = 2',
@@ -52,7 +66,7 @@ describe('reading', () => {
     'x = 1\nif y:\n  z = 0;x = 2',
     'x = "a" \\\n  "b"',
     'x = 1\nif y:\n  z = 0\n\n  x = 2',
-    'x = 1\nx.append(2)',
+    'x = [1]\nx.append(2)',
     'x = 1\nx, y = 1, 2',
     'x = y = 1',
     'x = 1\nexecfile("/etc/xen/site.py")',
@@ -94,6 +108,10 @@ describe('editing keeps', () => {
   });
 });
 
+test('a string that was built with += is replaced as a whole', () => {
+  expect(edit('name = "web"\nname += "1"\n', { name: 'db' })).toBe('name = "web"\nname = "db"\n');
+});
+
 describe('rejects', () => {
   test.each<[string, DomainEdits, string]>([
     ['name = "a%d" % 1', { name: 'm' }, '1:1: `name`'],
@@ -102,12 +120,26 @@ describe('rejects', () => {
     ['memory = 5\nif x: memory = 6', { memory: 5 }, '2:7: `memory`'],
     ['memory = 5; disk.append("x")', { disk: ['x'] }, '1:13: `disk`'],
     ['name =', { name: 'a' }, '1:1: `name`'],
-    ['name = "b', { name: 'a' }, '1:1: `name`'],
-    ['a = 1\ndisk = [ "x",\n b = 1', { disk: ['x'] }, '2:1: `disk`'],
   ])('%j', (text, edits, expectedError) => {
     expect(collectErrors(() => edit(text, edits))).toEqual([
       `/etc/xen/molly:${expectedError} is not a plain string, number or list`,
     ]);
+  });
+
+  test.each([
+    ['name = "b', '1:8: unterminated string'],
+    ['memory = "512; disk = ["/a"]', '1:27: unterminated string'],
+    ['a = """\nname = "b"', '1:5: unterminated string'],
+    ['a = 1\ndisk = [ "x",\n b = 1', '2:8: unclosed ['],
+    ['disk = [ "x" )', '1:14: unmatched )'],
+    ['name\u00A0= "b"', '1:5: unexpected no-break space (U+00A0)'],
+    ['name = \u201Cb\u201D', '1:8: unexpected typographic quotation mark (U+201C)'],
+    ['a = 1\n\u200Bname = "b"', '2:1: unexpected invisible character (U+200B)'],
+    ['n\0a\0m\0e\0', '1:2: unexpected NUL character (U+0000)'],
+    ['# web\rname = "b"\r', '1:6: unexpected carriage return (U+000D)'],
+    ['name = $1', '1:8: unexpected character $ (U+0024)'],
+  ])('the syntax error in %j, whichever key is edited', (text, expectedError) => {
+    expect(collectErrors(() => edit(text, { vcpus: 2 }))).toEqual([`/etc/xen/molly:${expectedError}`]);
   });
 
   test('with all errors at once', () => {
