@@ -251,7 +251,7 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   return {
     up: (options = {}) => trackCall(['up'], () => runUp(options, false)),
     plan: (options = {}) => runUp(options, true).then(maskSecretsInData),
-    down: () => trackCall(['down'], () => stopLab(session)),
+    down: () => trackCall(['down'], () => stopLab(session)).then(() => undefined),
     destroy: () => trackCall(['destroy'], () => destroyLab(session, { yes })),
     status: async () => maskSecretsInData((await readLabStatus(session)).status),
     doctor: async ({ fix } = {}) => maskSecretsInData(omitChanges(await runDoctor(session, fix))),

@@ -2,12 +2,16 @@ import { once } from 'node:events';
 import { stopGuestsChapter, sandboxAlreadyStoppedChapter } from '../../recipes/runs/down.ts';
 import type { LabContext } from '../context/context.ts';
 import { withExistingLabContext } from '../context/existing-lab.ts';
-import { notifyIfLabAbsent, notifyIfOwnedByOtherUser, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
+import {
+  createLabNotFoundError,
+  isLabMissing,
+  notifyIfOwnedByOtherUser,
+  notifyIfNeverProvisioned,
+} from '../context/lab-not-found.ts';
 import { runChapters, type CommonRunOptions } from '../context/run.ts';
 import { emitNotice, type Session } from '../context/session.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
-import { UnknownLabError } from '../labs/find-lab.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { readIfReachable, LabError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
@@ -18,22 +22,21 @@ import { readActiveFaults } from '../steps/active-faults.ts';
 
 /**
  * Stops the cluster, then the guests.
+ * @returns whether the lab exists, by the same rule as `readLabStatus`
  * @throws any error from `runChapters`
  */
-export async function stopLab(session: Session, options: CommonRunOptions = {}): Promise<void> {
+export function stopLab(session: Session, options: CommonRunOptions = {}): Promise<boolean> {
   const work = async (context: LabContext) => {
-    if (await notifyIfLabAbsent(context)) return;
+    if (await isLabMissing(context)) {
+      emitNotice(session, (await createLabNotFoundError(context, false)).explain(String));
+      return false;
+    }
     await notifyIfNeverProvisioned(context);
     const stoppedHosts = await readStoppedSandboxHosts(context);
     await runChapters(context, await buildStopChapters(context, stoppedHosts), { ...options, command: 'lab down' });
+    return true;
   };
-  try {
-    await withExistingLabContext(session, work, { changes: !options.dryRun });
-  } catch (error) {
-    // Cleanup scripts must be safe to rerun. With --host, the lab may exist although this machine does not know it.
-    if (!(error instanceof UnknownLabError) || session.host !== undefined) throw error;
-    emitNotice(session, error.message);
-  }
+  return withExistingLabContext(session, work, { changes: !options.dryRun });
 }
 
 /** Returns the names of stopped sandbox hosts. Checks processes, since an unreachable host may still be running. */

@@ -6,7 +6,7 @@ import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
 import { describeOomKills } from '../doctor/checks/memory.ts';
 import {
   isLabAbsent,
-  isUnprovisioned,
+  isLabMissing,
   createLabNotFoundError,
   notifyIfNeverProvisioned,
 } from '../context/lab-not-found.ts';
@@ -113,10 +113,8 @@ export const readLabStatus = (
 ): Promise<{ readonly lab: Lab; readonly status: Status; readonly exists: boolean }> =>
   withExistingLabContext(session, async (context) => {
     const status = await collectStatus(context);
-    // Guests that were created by hand also count as a lab.
-    const hasNoGuests = status.guests.every(({ domain }) => domain === 'absent');
-    const isAbsent = status.dom0 === 'absent' || (hasNoGuests && (await isUnprovisioned(context)));
-    return { lab: context.lab, status, exists: !isAbsent };
+    const hasGuests = status.guests.some(({ domain }) => domain !== 'absent');
+    return { lab: context.lab, status, exists: hasGuests || !(await isLabMissing(context)) };
   });
 
 async function collectStatus(context: LabContext): Promise<Status> {

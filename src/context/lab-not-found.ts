@@ -1,5 +1,6 @@
-import type { Lab } from '../config/lab.ts';
+import type { Guest, Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
+import { getDrivers } from '../drivers/index.ts';
 import { type ListedLab, listLabs } from '../labs/list.ts';
 import { readLabRegistry } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
@@ -93,9 +94,18 @@ export async function explainErrorIfLabAbsent(context: LookupContext, error: unk
 }
 
 /** Whether a lab on user-provided hosts has no state there: it has never been provisioned, or has been destroyed. */
-export async function isUnprovisioned({ lab, hosts, sandbox }: LookupContext): Promise<boolean> {
+async function isUnprovisioned({ lab, hosts, sandbox }: LookupContext): Promise<boolean> {
   const hasNoState = async () => !(await hosts.host(lab.firstHost.name).stat(getHostPaths(lab).state));
   return !sandbox && (await readIfReachable(hasNoState)) === true;
+}
+
+/** Whether there is no trace of the lab. On user-provided hosts, guests that were created by hand count as a lab. */
+export async function isLabMissing(context: LookupContext): Promise<boolean> {
+  if (!(await isUnprovisioned(context))) return isLabAbsent(context);
+  const { lab, hosts } = context;
+  const { readState } = getDrivers(lab).hypervisor;
+  const isMissing = (guest: Guest) => readIfReachable(async () => !(await readState(hosts.host(guest.host), guest)));
+  return (await Promise.all(lab.guests.map(isMissing))).every(Boolean);
 }
 
 /**

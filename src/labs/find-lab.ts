@@ -6,7 +6,7 @@ import { readRegularFile } from '../config/local-files.ts';
 import { migrateStoredLabFile } from '../config/renamed-settings.ts';
 import { createLabResolver } from '../drivers/parse-lab.ts';
 import { quoteShellWord } from '../util/quote.ts';
-import { InvalidInputError, invalidInput } from '../model/errors.ts';
+import { invalidInput } from '../model/errors.ts';
 import { getSandboxPaths } from '../sandbox/host/paths.ts';
 import { getLocalMachine } from '../sandbox/machines.ts';
 import { parseCreatorDirectory, sandboxCreatorFilePath } from './creator-file.ts';
@@ -70,9 +70,6 @@ export interface LabSelector extends LabSelectionOptions {
 /** The file to look for without `--file`. If there is none, the default lab (molly and frederick) is used. */
 const labFileName = 'lab.yaml';
 
-/** No lab has the selected name. */
-export class UnknownLabError extends InvalidInputError {}
-
 /**
  * Finds the lab selected by the options and the current directory, without connecting to any host.
  * @param entries - all of the user's registry entries
@@ -93,7 +90,7 @@ export function findLab(selection: LabSelector, entries = readLabRegistry(select
   const available = `available labs${selection.host === undefined ? '' : ` on ${selection.host}`}: ${names}`;
   const message = `unknown lab "${selection.name}"; ${available}`;
   const hint = 'to list all labs, run: lab list';
-  throw new UnknownLabError([{ place: { file: getNameSource(selection) }, message, hint }]);
+  throw invalidInput(getNameSource(selection), message, hint);
 }
 
 const getNameSource = ({ isNameFromEnv }: LabSelector) => (isNameFromEnv ? 'LAB_NAME' : '--name');

@@ -54,7 +54,7 @@ describe('a lab that never existed', () => {
 
     expect(stdout + stderr).toMatch(/no lab named c found on sandbox\n[^]* {4}b: off, created from /);
     expect(stdout + stderr).not.toMatch(/is down|nothing to do/);
-    expect(code === 0).toBe(/down|destroy/.test(command));
+    expect(code === 0).toBe(/sandbox down|destroy/.test(command));
   });
 
   test.for(['status', 'down', 'destroy --yes'])("lab %s also reports it on a user's host", async (command) => {

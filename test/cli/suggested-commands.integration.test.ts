@@ -71,10 +71,3 @@ test('a command that needs real guests does not suggest the simulator again', as
 
   expect(stderr).toMatch(/run: lab up --host sandbox$/m);
 });
-
-test('lab down succeeds for a lab that no longer exists', async () => {
-  const { code, stderr } = await runLab(['down', '--name', 'gone'], { cwd: createTempDirectory() });
-
-  expect(code).toBe(0);
-  expect(stderr).toContain('unknown lab "gone"');
-});
