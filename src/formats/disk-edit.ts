@@ -1,10 +1,14 @@
 import { invalidInput } from '../model/errors.ts';
 import { joinWithAnd } from '../util/text.ts';
+import { areDevicesOverlapping } from './disk-device.ts';
 import {
   diskFormats,
   type DiskSpec,
+  hasScriptPrefix,
   isDiskReadOnly,
+  isLocatedElsewhere,
   positionalDiskParameters,
+  resolveDiskPath,
   type XenDiskParameter,
   type ParsedXenDisk,
   parseXenDisk,
@@ -30,21 +34,13 @@ function resolveFormat({ path, device, format: explicitFormat }: ParsedXenDisk, 
   );
 }
 
-/** Splits a device name into disk and partition: `a` and `2` for xvda2. Returns undefined for other schemes. */
-const parseDeviceName = (device: string) => /^(?:hd|sd|vd|xvd)(?<disk>[a-z]+)(?<partition>\d*)$/.exec(device)?.groups;
-
 /**
- * Rejects a new device that overlaps an existing one, which the user probably meant to change. xvda, hda and sda
- * all refer to the first disk, and xvda2 is a partition on it (xen-vbd-interface(7)).
+ * Rejects a new device that overlaps an existing one, which the user probably meant to change.
  * @param devices - the devices already in the file
  * @throws InvalidInputError
  */
 function assertNoOverlap(device: string, devices: readonly string[]): void {
-  const parsed = parseDeviceName(device);
-  const overlapping = devices.filter((other) => {
-    const { disk, partition } = parseDeviceName(other) ?? {};
-    return parsed && disk === parsed.disk && (!partition || !parsed.partition || partition === parsed.partition);
-  });
+  const overlapping = devices.filter((other) => areDevicesOverlapping(device, other));
   if (overlapping.length === 0) return;
   throw invalidDisk(
     `device ${device} conflicts with ${joinWithAnd(overlapping)} in the domain config`,
@@ -114,11 +110,14 @@ export function upsertXenDisk(texts: readonly string[], requested: ParsedXenDisk
   assertValidForXl(requested, disks, old);
   const template = old ?? disks.find(({ isCdrom }) => !isCdrom) ?? requested;
   const desired = mergeDisks(requested, old);
-  // xm syntax cannot express xl-only parameters or a comma in a path, and xl does not support `tap:qed:`.
-  const fitsXm = listXlOnlyParts(desired).length === 0 && !desired.path.includes(',') && desired.format !== 'qed';
-  const useXmSyntax = (hasXmSyntax(template) && fitsXm) || needsPrefix(requested);
+  // xm syntax cannot express xl-only parameters, and xl does not support `tap:qed:`.
+  const fitsXm = listXlOnlyParts(desired).length === 0 && desired.format !== 'qed';
+  // Only xm accepts `w!`. Unlike xl, it has no `target=`, and allows `=` in a path.
+  const isXmOnly = [...disks, desired].some(({ access }) => access?.endsWith('!'));
+  const isTargetPositional = canBePositional(desired) || (isXmOnly && /^\/[^,]*$/.test(desired.path));
+  const useXmSyntax = isTargetPositional && ((hasXmSyntax(template) && fitsXm) || hasScriptPrefix(requested));
   const xlTemplate = hasXmSyntax(template) ? requested : template;
-  const parts = useXmSyntax ? buildXmParts(desired, template) : buildXlParts(desired, xlTemplate);
+  const parts = useXmSyntax ? buildXmParts(desired, template) : buildXlParts(withoutPrefix(desired), xlTemplate);
   const text = parts.map(({ before, value }) => before + value).join(',');
   return old ? texts.with(index, text) : [...texts, text];
 }
@@ -127,18 +126,29 @@ export function upsertXenDisk(texts: readonly string[], requested: ParsedXenDisk
 const hasXmSyntax = ({ prefix, parts }: ParsedXenDisk) =>
   prefix !== '' || (parts[0]?.value === '' && parts[1]?.name === 'vdev');
 
-/** Checks whether the prefix selects a block script that locates the disk, as in `drbd:r0`. */
-const needsPrefix = ({ prefix }: ParsedXenDisk) => /drbd|nbd|iscsi/.test(prefix);
+/**
+ * Checks whether the target can do without `target=`. xl ends a positional parameter at `,` or `=`, and may take
+ * the start of a target that is not a path, such as `rbd:pool/molly`, for a prefix.
+ */
+const canBePositional = ({ prefix, path }: ParsedXenDisk) =>
+  !/[,=]/.test(path) && (path === '' || path.startsWith('/') || prefix !== '');
+
+/** Expresses what an xm-style prefix says in xl's parameters. */
+function withoutPrefix(disk: ParsedXenDisk): ParsedXenDisk {
+  const script = /drbd|e?nbd|iscsi/.exec(disk.prefix)?.[0];
+  const parts = script ? [...disk.parts, { name: 'script', before: 'script=', value: `block-${script}` }] : disk.parts;
+  return { ...disk, prefix: '', path: resolveDiskPath(disk), parts };
+}
 
 /** @throws InvalidInputError if xl would reject the disk, unless the existing disks show that the file is for xm */
 function assertValidForXl(requested: ParsedXenDisk, disks: readonly ParsedXenDisk[], old?: ParsedXenDisk): void {
   const { path, access = '', format } = requested;
-  // xm looks for `phy:vg/molly` in /dev. QEMU reads `rbd:pool/molly`.
-  const hasScriptOrBackend = [...requested.parts, ...(old?.parts ?? [])].some(
-    ({ name }) => name === 'script' || name === 'backend',
-  );
+  // QEMU reads `rbd:pool/molly`.
   const isResolvedElsewhere =
-    needsPrefix(requested) || hasScriptOrBackend || requested.prefix === 'phy:' || /^\w+:/.test(path);
+    isLocatedElsewhere(requested) ||
+    (old !== undefined && isLocatedElsewhere(old) && !hasScriptPrefix(old)) ||
+    requested.prefix === 'phy:' ||
+    /^\w+:/.test(path);
   const isEmptyDrive = path === '' && (requested.isCdrom || old?.isCdrom === true);
   if (!path.startsWith('/') && !isResolvedElsewhere && !isEmptyDrive)
     throw invalidDisk(`invalid disk path "${path}": specify an absolute path`);
@@ -156,15 +166,16 @@ function assertValidForXl(requested: ParsedXenDisk, disks: readonly ParsedXenDis
 function mergeDisks(requested: ParsedXenDisk, old?: ParsedXenDisk): ParsedXenDisk {
   const format = resolveFormat(requested, old?.format);
   const listVdevParts = (disk?: ParsedXenDisk) => disk?.parts.filter(({ name }) => name === 'vdev') ?? [];
+  const replaced = new Set(requested.parts.map(({ name }) => getSettingName(name)));
+  // A block script that located the old disk by name cannot handle a path.
+  const isKept = (name: string, disk: ParsedXenDisk) =>
+    name === 'script'
+      ? !hasScriptPrefix(requested) && (hasAbsolutePath(disk) || !hasAbsolutePath(requested))
+      : !replaced.has(getSettingName(name));
   const all = [
     ...listVdevParts(requested),
     ...(requested.isCdrom ? [] : listVdevParts(old)),
-    // A block script that located the old disk by name cannot handle a path.
-    ...(old
-      ? listXlOnlyParts(old).filter(
-          ({ name }) => name !== 'script' || hasAbsolutePath(old) || !hasAbsolutePath(requested),
-        )
-      : []),
+    ...(old ? listXlOnlyParts(old).filter(({ name }) => isKept(name, old)) : []),
     ...listXlOnlyParts(requested),
   ];
   // Only QEMU supports non-raw formats.
@@ -176,6 +187,9 @@ function mergeDisks(requested: ParsedXenDisk, old?: ParsedXenDisk): ParsedXenDis
   return { ...requested, parts, format, access };
 }
 
+/** Maps opposite flags, such as `discard` and `no-discard`, to one name. */
+const getSettingName = (name: string) => (name === 'cdrom' ? 'devtype' : name.replace(/^(?:no-|un)/, ''));
+
 const hasAbsolutePath = ({ path }: ParsedXenDisk) => path.startsWith('/');
 
 const getVdev = ({ parts }: ParsedXenDisk) => parts.find(({ name }) => name === 'vdev')?.value.trim() ?? '';
@@ -183,7 +197,7 @@ const getVdev = ({ parts }: ParsedXenDisk) => parts.find(({ name }) => name === 
 /** Chooses the prefix, which tells xm the format and whether the disk is a file. */
 function chooseXmPrefix(desired: ParsedXenDisk, template: ParsedXenDisk): string {
   const { path, prefix, format = 'raw' } = desired;
-  if (format !== 'raw' && !needsPrefix(desired)) {
+  if (format !== 'raw' && !hasScriptPrefix(desired)) {
     const keepsPrefix = template.format === format && prefix === '';
     return keepsPrefix ? template.prefix : `tap:${format}:`;
   }
@@ -212,16 +226,17 @@ function buildXlParts(desired: ParsedXenDisk, template: ParsedXenDisk): readonly
   const format = desired.path === '' ? 'empty' : desired.format;
   const values = new Map([
     ...desired.parts.map(({ name, value }) => [name, value] as const),
-    ['target', desired.path],
+    // xl ignores one trailing comma.
+    ['target', desired.path.replace(/,$/, ',,')],
     ['format', format],
     ['access', desired.access],
   ]);
-  // Positional syntax works only if there is a position for the format and the path contains no comma.
+  // Positional syntax works only if there is a position for the format.
   const isPositional = (part?: XenDiskParameter) => part !== undefined && !part.before.endsWith('=');
   const isTemplatePositional = ['target', 'format'].every((name) =>
     isPositional(template.parts.find((part) => part.name === name)),
   );
-  const staysPositional = isTemplatePositional && !desired.path.includes(',');
+  const staysPositional = isTemplatePositional && canBePositional(desired);
   // After `vdev=`, xl would treat all of `hdc:cdrom` as the device name.
   if (!staysPositional || !isPositional(template.parts.find(({ name }) => name === 'vdev'))) {
     values.set('vdev', desired.device);

@@ -46,7 +46,11 @@ const PREFIXES = /^(?:(?:tap2?|aio|tapdisk|ioemu|file|phy|raw|qcow2?|vhd|qed|vmd
 export const positionalDiskParameters = ['target', 'format', 'vdev', 'access'];
 /** The xl parameters that take no value. */
 const FLAGS = ['cdrom', 'direct-io-safe', 'discard', 'no-discard', 'colo', 'no-colo', 'trusted', 'untrusted'];
-const KEYS = [...positionalDiskParameters, 'devtype', 'backend', 'backendtype', 'script', 'specification'];
+const KEYS = [
+  ...positionalDiskParameters,
+  ...['devtype', 'backend', 'backendtype', 'script', 'specification', 'grant_usage'],
+  ...['colo-host', 'colo-port', 'colo-export', 'active-disk', 'hidden-disk'],
+];
 /** The values that xl accepts for each key. */
 const VALUES: Readonly<Record<string, readonly string[]>> = {
   format: [...diskFormats, 'empty'],
@@ -54,6 +58,7 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
   devtype: ['disk', 'cdrom'],
   backendtype: ['phy', 'qdisk', 'tap', 'standalone'],
   specification: ['xen', 'virtio'],
+  grant_usage: ['0', '1'],
 };
 
 function parseParts(text: string): readonly XenDiskParameter[] {
@@ -67,16 +72,27 @@ function parseParts(text: string): readonly XenDiskParameter[] {
     const [, before = '', key, value = ''] = /^(\s*(?:([a-z][\w-]*)=)?)(.*)/s.exec(part) ?? [];
     return { name: key ?? FLAGS.find((flag) => flag === value.trim()), before, value };
   });
-  const unassigned = positionalDiskParameters.filter((name) => !parts.some((part) => part.name === name));
-  return parts.map((part) => {
+  const keyed = new Set(parts.map(({ name }) => name));
+  const taken = new Set<string>();
+  /** Whether an unnamed parameter belongs at this position. A later key may replace an empty one. */
+  const fits = (name: string, word: string) => {
+    if (taken.has(name)) return false;
     // Only xl syntax has a position for the format.
-    if (
-      part.name === undefined &&
-      unassigned[0] === 'format' &&
-      !['', 'empty', ...diskFormats].includes(part.value.trim())
-    )
-      unassigned.shift();
-    return { ...part, name: part.name ?? unassigned.shift() ?? '' };
+    if (name === 'format') return ['', 'empty', ...diskFormats].includes(word);
+    return name === 'access' || word === '' || !keyed.has(name);
+  };
+  return parts.map((part, n) => {
+    if (part.name !== undefined) {
+      // Of `access=` and a positional access mode, the last wins.
+      if (part.name !== 'access') taken.add(part.name);
+      return { ...part, name: part.name };
+    }
+    const word = part.value.trim();
+    const followsLastComma = word === '' && n === parts.length - 1;
+    const name = followsLastComma ? '' : (positionalDiskParameters.find((candidate) => fits(candidate, word)) ?? '');
+    taken.add(name);
+    if (name === 'vdev' || name === 'access') taken.add('format');
+    return { ...part, name };
   });
 }
 
@@ -86,11 +102,17 @@ function parseParts(text: string): readonly XenDiskParameter[] {
  */
 export function parseXenDisk(text: string): ParsedXenDisk {
   const parts = parseParts(text);
-  const getValue = (name: string) => parts.find((part) => part.name === name)?.value.trim() || undefined;
-  const target = getValue('target') ?? '';
-  const prefix = PREFIXES.exec(target)?.[0] ?? '';
+  const findPart = (name: string) =>
+    parts.findLast((part) => part.name === name && (name === 'access' || part.value.trim() !== ''));
+  const getValue = (name: string) => findPart(name)?.value.trim() || undefined;
+  // After `target=`, xl ignores one trailing comma, and passes a prefix such as `nbd:` on to QEMU.
+  const target = getValue('target')?.replace(/,$/, '') ?? '';
+  const prefix = findPart('target')?.before.endsWith('=') ? '' : (PREFIXES.exec(target)?.[0] ?? '');
   // xm writes `ioemu:hda` for a disk that QEMU emulates.
   const [device = '', type] = (getValue('vdev') ?? '').replace(/^ioemu:/, '').split(':');
+  const lastType = parts.findLast(
+    ({ name, value }) => name === 'cdrom' || name === 'devtype' || (name === 'vdev' && type && value.includes(':')),
+  );
   const formats = [getValue('format'), ...prefix.replace('aio', 'raw').split(':')];
   return {
     parts,
@@ -99,12 +121,23 @@ export function parseXenDisk(text: string): ParsedXenDisk {
     device,
     format: formats.find((word = '') => diskFormats.includes(word)),
     access: getValue('access'),
-    isCdrom: [getValue('cdrom'), getValue('devtype'), type].includes('cdrom'),
+    isCdrom: (lastType?.name === 'vdev' ? type : lastType?.value.trim()) === 'cdrom',
   };
 }
 
 export const isDiskReadOnly = ({ access, isCdrom }: ParsedXenDisk): boolean =>
   access === undefined ? isCdrom : ['r', 'ro', 'r!'].includes(access);
+
+/** Checks whether the prefix selects a block script that locates the disk, as in `drbd:r0`. */
+export const hasScriptPrefix = ({ prefix }: ParsedXenDisk): boolean => /drbd|nbd|iscsi/.test(prefix);
+
+/** Checks whether a block script or another domain locates the disk, so that its target need not be a path. */
+export const isLocatedElsewhere = (disk: ParsedXenDisk): boolean =>
+  hasScriptPrefix(disk) || disk.parts.some(({ name }) => name === 'script' || name === 'backend');
+
+/** Returns the target without its prefix. xm looks for `phy:vg/molly` in /dev. */
+export const resolveDiskPath = ({ prefix, path }: ParsedXenDisk): string =>
+  prefix === 'phy:' && /^[^/]/.test(path) ? `/dev/${path}` : path;
 
 /**
  * Parses and validates the value of `--disk`.
@@ -118,12 +151,15 @@ export function parseDiskOption(text: string, option: string): ParsedXenDisk {
   if (disk.device === '') throw createError('missing device name');
   if (!/^\w+$/.test(disk.device))
     throw createError(`invalid device name \`${disk.device}\`; specify a name such as xvda`);
-  for (const [n, { name, before, value }] of disk.parts.entries()) {
+  const given = new Set<string>();
+  for (const { name, before, value } of disk.parts) {
     const word = value.trim();
     if (name === '' && word === '') continue;
     const isKnown = before.endsWith('=') ? KEYS.includes(name) : name !== '';
     if (!isKnown) throw createError(`unknown parameter \`${name || word}\``);
-    if (disk.parts.findIndex((part) => part.name === name) < n) throw createError(`${name} is specified twice`);
+    if (word !== '' && given.has(name)) throw createError(`${name} is specified twice`);
+    if (word !== '') given.add(name);
+    if (name === 'colo-port' && !/^[1-9]\d*$/.test(word)) throw createError(`invalid colo-port value \`${word}\``);
     const values = VALUES[name];
     if (word !== '' && values?.includes(word) === false)
       throw createError(`invalid ${name} value \`${word}\`; valid values: ${values.join(', ')}`);
