@@ -51,10 +51,11 @@ export function parseDomainXml(xml: string) {
   const uuid = findElement(domain, 'uuid')?.text.trim().toLowerCase() ?? '';
   const devices = findElement(domain, 'devices');
   const disks = getChildElements(devices, 'disk').map(parseDisk);
-  /** Each NIC's lower-case MAC address and bridge. */
+  /** Each NIC's lower-case MAC address, its bridge and, if it has one, its device name on the host. */
   const interfaces = getChildElements(devices, 'interface').map((nic) => ({
     mac: findElement(nic, 'mac')?.attributes.address?.toLowerCase() ?? '',
     bridge: findElement(nic, 'source')?.attributes.bridge ?? '',
+    device: findElement(nic, 'target')?.attributes.dev,
   }));
   return { name, uuid, disks, interfaces, mark: findMarker(domain, { name, uuid }) };
 }

@@ -1,6 +1,7 @@
 import { libvirtUri } from '../../../config/lab.ts';
 import { type DomainFacts, parseDomainXml } from '../../../formats/domain-facts.ts';
-import { LabError } from '../../../model/errors.ts';
+import { getChildElements, parseXml } from '../../../formats/xml.ts';
+import { InvalidInputError, LabError } from '../../../model/errors.ts';
 import type { Argv, HostReader } from '../../../model/host.ts';
 import { savedToFileState } from '../hypervisor-driver.ts';
 
@@ -37,6 +38,21 @@ function createNameResolver(list: string): (displayed: string) => string {
     const [exact = displayed] = index === -1 ? [] : unused.splice(index, 1);
     return exact;
   };
+}
+
+/**
+ * Splits the output of several `dumpxml` commands. Only a parser can tell where a domain ends, because libvirt
+ * prints `<metadata>` as it was given, and that may contain `</domain>` on a line of its own.
+ * @throws LabError if the output is not XML
+ */
+function splitDomainDumps(stdout: string, host: HostReader): readonly string[] {
+  const text = `<domains>${stdout}</domains>`;
+  try {
+    return getChildElements(parseXml(text, 'domains', 'output')).map(({ start, end }) => text.slice(start, end));
+  } catch (error) {
+    if (!(error instanceof InvalidInputError)) throw error;
+    throw new LabError(`on ${host.name}: virsh dumpxml did not return all domains: ${error.message}`, libvirtdHint);
+  }
 }
 
 class LibvirtClient {
@@ -102,13 +118,12 @@ class LibvirtClient {
     if (uuids.length === 0) return new Map();
     const dumps = uuids.map((uuid) => `dumpxml ${which === 'defined' ? '--inactive ' : ''}${uuid}`);
     const { stdout, stderr } = await host.read(this.virshArgv(dumps.join('; ')));
-    const printedDomains = stdout.match(/<domain [^]*?<\/domain>/g) ?? [];
+    const domains = splitDomainDumps(stdout, host).map((xml) => ({ ...parseDomainXml(xml), xml }));
     // A domain that was removed after `virsh list` appears in an error message. If a domain is not mentioned at
     // all, the output is incomplete.
-    const output = printedDomains.join('') + stderr;
-    if (!uuids.every((uuid) => output.includes(uuid)))
+    const printed = new Set(domains.map(({ uuid }) => uuid));
+    if (!uuids.every((uuid) => printed.has(uuid) || stderr.includes(uuid)))
       throw new LabError(`on ${host.name}: virsh dumpxml did not return all domains`, libvirtdHint);
-    const domains = printedDomains.map((xml) => ({ ...parseDomainXml(xml), xml }));
     return new Map(domains.map((domain) => [domain.name, domain]));
   }
 }

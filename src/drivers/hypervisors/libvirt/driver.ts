@@ -27,8 +27,7 @@ export const libvirtBaseDriver = {
   /** libvirt names the interfaces vnet0, vnet1 and so on. */
   async readNics(host) {
     const running = [...(await libvirtClient.readDefinitions(host, 'running'))];
-    const matchNics = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
-    return new Map(running.map(([name, { xml }]) => [name, matchNics(xml).map(([, device = '']) => device)]));
+    return new Map(running.map(([name, { interfaces }]) => [name, interfaces.flatMap(({ device }) => device ?? [])]));
   },
   async readOtherDomainsUsing(host, lab, paths) {
     const others = [...(await libvirtClient.readDefinitions(host)).values()].filter(

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { libvirtClient } from '../../../../src/drivers/hypervisors/libvirt/connection.ts';
+import { libvirtBaseDriver } from '../../../../src/drivers/hypervisors/libvirt/driver.ts';
 import { parseDomainXml } from '../../../../src/formats/domain-facts.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
 
@@ -80,4 +81,50 @@ test('does not confuse a running guest with a name that differs only in whitespa
 
 test.each(['ann ', ' ann', 'ann\u00a0'])('the name %j in domain XML does not match ann', (name) => {
   expect(parseDomainXml(`<domain><name>${name}</name></domain>`).name).toBe(name);
+});
+
+const uuids = [1, 2].map((n) => `6c0f7a0e-1111-4222-8333-44444444444${n}`);
+
+/** Fakes a host that lists two domains, and prints `dumps` when asked for their XML. */
+const createHostWithDumps = (dumps: string) =>
+  ({
+    name: 'dom0',
+    read: async (argv: readonly string[]) => {
+      const list = ` Id   Name   State\n-----\n 1    a   running\n 2    b   running\n\n${uuids.join('\n')}\n\na\nb\n\n`;
+      return { code: 0, stdout: argv.join().includes('dumpxml') ? dumps : list, stderr: '' };
+    },
+  }) as unknown as HostReader;
+
+const renderDomain = (n: number, content = '') =>
+  `<domain type='kvm'>\n  <name>${'ab'.charAt(n)}</name>\n  <uuid>${uuids[n] ?? ''}</uuid>\n${content}</domain>`;
+
+test.each([
+  '<domain>corp.example</domain>',
+  '\n<domain a="1">corp\n</domain>\n\n',
+  "<!--\n</domain>\n\n<domain type='x'>\n--><![CDATA[\n</domain>\n]]>",
+])('a domain whose metadata contains %j is read whole', async (content) => {
+  const dumps = [renderDomain(0, `<metadata><i xmlns="urn:example">${content}</i></metadata>\n`), renderDomain(1)];
+
+  const definitions = await libvirtClient.readDefinitions(createHostWithDumps(dumps.join('\n\n')));
+
+  expect([...definitions.values()].map(({ xml }) => xml)).toEqual(dumps);
+});
+
+test.each([
+  ['cut short', renderDomain(0) + renderDomain(1).slice(0, -5)],
+  ['only mentioned by another', renderDomain(0, `<title>${uuids[1] ?? ''}</title>`)],
+])('it is an error if a domain is %s', async (_, dumps) => {
+  await expect(libvirtClient.readDefinitions(createHostWithDumps(dumps))).rejects.toMatchObject({
+    exitCode: 1,
+    message: expect.stringContaining('virsh dumpxml did not return all domains'),
+  });
+});
+
+test('a NIC without a host device does not take the name of the next device', async () => {
+  const nics = "<interface type='bridge'><target dev='vnet0'/></interface><interface type='user'></interface>";
+  const devices = `<devices>${nics}<disk><target dev='vda'/></disk></devices>`;
+
+  const found = await libvirtBaseDriver.readNics(createHostWithDumps(renderDomain(0, devices) + renderDomain(1)));
+
+  expect(found.get('a')).toEqual(['vnet0']);
 });
