@@ -1,9 +1,11 @@
 import { NIL, v4 } from 'uuid';
 import { toLibvirtDiskSpec, upsertXenDisk } from '../formats/disk-edit.ts';
 import { parseDiskOption } from '../formats/disk-spec.ts';
-import { isXmlText, generateMacForDomain, buildXenCloneEdits, findCloneConflicts } from '../formats/domain-copy.ts';
+import { findCloneConflicts } from '../formats/clone-conflicts.ts';
+import { generateMacForDomain, buildXenCloneEdits } from '../formats/domain-copy.ts';
+import { assertDomainDefinition, declareUtf8, isXmlText } from '../formats/domain-definition.ts';
 import { parseDomainFileValues, editDomainFile } from '../formats/domain-file.ts';
-import { editDomainXml } from '../formats/domain-xml.ts';
+import { describeRemovedImageSettings, editDomainXml } from '../formats/domain-xml.ts';
 import { parseVifOption, updateKeyValueList } from '../formats/vif-spec.ts';
 import { macSchema, uuidSchema } from '../config/schema/values.ts';
 import { quoteForMessage } from '../config/message-format.ts';
@@ -23,20 +25,16 @@ const parseVifArgument = (spec: string) => parseVifOption(spec, '--vif');
 /**
  * Edits a Xen domain config file or libvirt XML, preserving everything that the options do not cover. With a new
  * name, the result is a clone, and values that must be unique to a domain are regenerated.
- * The encoding is preserved, because comments in old files are often not UTF-8.
- * @returns the new `bytes`, and in `shared` anything a clone still shares with the original, such as a writable
- *   disk
+ * @returns the new `text`, to be written in UTF-8; in `shared`, anything a clone still shares with the original,
+ *   such as a writable disk; and in `removed`, a message for each setting that went with a replaced disk image
  * @throws InvalidInputError
  */
-export function rewriteDomainFile(bytes: Buffer, options: RewriteOptions, file: string) {
-  const isUtf8 =
-    bytes.equals(Buffer.from(bytes.toString())) && !/^<\?xml [^>]*encoding=.(?!utf-8)/i.test(bytes.toString());
-  const encoding = isUtf8 ? 'utf8' : 'latin1';
-  const text = bytes.toString(encoding);
-  const edited = isXmlText(text) ? rewriteXml(text, options, file) : rewriteXenConfig(text, options, file, encoding);
-  // Escape characters outside the encoding as XML character references, such as &#8364; for €.
-  const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${String(char.codePointAt(0))};`);
-  return { bytes: Buffer.from(written, encoding), shared: findCloneConflicts(text, edited, file) };
+export function rewriteDomainFile(original: string, options: RewriteOptions, file: string) {
+  assertDomainDefinition(original, file);
+  const isXml = isXmlText(original);
+  const text = isXml ? declareUtf8(rewriteXml(original, options, file)) : rewriteXenConfig(original, options, file);
+  const removed = isXml ? describeRemovedImageSettings(original, text, file) : [];
+  return { text, shared: findCloneConflicts(original, text, file), removed };
 }
 
 /** Parses a `--vif` value, generating a MAC address for `mac=new`. */
@@ -61,15 +59,13 @@ function rewriteXml(text: string, { name, uuid, disk, vif }: RewriteOptions, fil
   return editDomainXml(text, { name, uuid, disks, vifs, surplus: { disks: [], nics: 0 } }, file);
 }
 
-function rewriteXenConfig(text: string, options: RewriteOptions, file: string, encoding: BufferEncoding): string {
+function rewriteXenConfig(text: string, options: RewriteOptions, file: string): string {
   const { name, uuid, disk, vif, annotate = false } = options;
   const renewed = name === undefined ? {} : buildXenCloneEdits(text, name, file);
   const getList = (key: string) =>
     [renewed[key] ?? parseDomainFileValues(text, file).get(key) ?? []].flat().map(String);
-  // Write new values as UTF-8 bytes even if the file uses another encoding.
-  const encode = (spec: string) => Buffer.from(spec).toString(encoding);
-  const disks = disk?.map(encode).map(parseDiskArgument).reduce(upsertXenDisk, getList('disk'));
-  const nics = vif?.map((spec, n) => updateKeyValueList(getList('vif')[n] ?? '', resolveNic(encode(spec), text, file)));
+  const disks = disk?.map(parseDiskArgument).reduce(upsertXenDisk, getList('disk'));
+  const nics = vif?.map((spec, n) => updateKeyValueList(getList('vif')[n] ?? '', resolveNic(spec, text, file)));
   const vifs = nics ? [...nics, ...getList('vif').slice(nics.length)] : renewed.vif;
   return editDomainFile(
     text,

@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto';
 import { v4 } from 'uuid';
-import { isDiskReadOnly, parseXenDisk } from './disk-spec.ts';
+import { isXmlText } from './domain-definition.ts';
 import { type DomainEdits, parseDomainFileValues, type DomainConfigValue } from './domain-file.ts';
 import { parseKeyValueList, updateKeyValueList } from './vif-spec.ts';
 import type { XmlEditor } from './xml-editor.ts';
@@ -8,10 +8,11 @@ import { getChildElements, findElement, type Element, parseXml } from './xml.ts'
 
 /*
  * Settings that must be unique to a domain, in Xen config files (xl.cfg(5)) and libvirt XML
- * (libvirt.org/formatdomain.html). Both `lab rewrite` and `lab up` use these lists when cloning a domain.
+ * (libvirt.org/formatdomain.html). `lab rewrite` and `lab up` regenerate them when cloning a domain, and
+ * clone-conflicts.ts reports whatever remains.
  */
 
-type XenValues = ReadonlyMap<string, DomainConfigValue | undefined>;
+export type XenValues = ReadonlyMap<string, DomainConfigValue | undefined>;
 
 /** The names of the original and the clone. */
 interface DomainNames {
@@ -25,12 +26,9 @@ interface RegeneratedSetting {
   readonly xml: (xml: XmlEditor, names: DomainNames) => void;
 }
 
-/** A resource for which lab cannot invent a replacement. Each function lists the ones that a domain uses. */
-interface ExclusiveResource {
-  readonly label: string;
-  readonly xen: (values: XenValues) => readonly (string | undefined)[];
-  readonly xml: (domain: Element) => readonly (string | undefined)[];
-}
+/** Matches the file or socket that QEMU creates for `-serial` (qemu(1)). `mon:` adds the monitor to any device. */
+const createdSerialPathPattern =
+  /(?<=^(?:mon:)?file:)(?!\/dev\/).+|(?<=^(?:mon:)?unix:)[^,]+(?=,(?:.*,)?server(?!=off))/;
 
 const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
   uuid: {
@@ -38,6 +36,11 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
     xml(xml) {
       for (const uuid of getChildElements(xml.root, 'uuid')) xml.set(uuid, {}, v4());
       for (const genid of getChildElements(xml.root, 'genid')) genid.children = [];
+      for (const hwuuid of getChildElements(xml.root, 'hwuuid')) {
+        const uuid = v4();
+        setSmbiosUuid(xml, hwuuid.text, uuid);
+        xml.set(hwuuid, {}, uuid);
+      }
     },
   },
   'MAC addresses and NIC names': {
@@ -67,11 +70,13 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
     },
   },
   ports: {
-    xen: (values, { name }) => ({
-      ...convertNumericStrings(deriveVncSettings(Object.fromEntries(values))),
-      ...editStrings(values, 'vfb', (vfb) => updateKeyValueList(vfb, deriveVncSettings(parseKeyValueList(vfb)))),
+    xen: (values, names) => ({
+      ...convertNumericStrings(deriveVncSettings(Object.fromEntries(values), names)),
+      ...editStrings(values, 'vfb', (vfb) => updateKeyValueList(vfb, deriveVncSettings(parseKeyValueList(vfb), names))),
       // xl cannot pick a free SPICE port, so offset the ports by an amount derived from the name.
-      ...Object.fromEntries(['spiceport', 'spicetls_port'].map((key) => [key, offsetPort(values.get(key), name)])),
+      ...Object.fromEntries(
+        ['spiceport', 'spicetls_port'].map((key) => [key, offsetPort(values.get(key), names.name)]),
+      ),
     }),
     xml(xml) {
       for (const cid of listDeviceChildren(xml.root, ['vsock'], 'cid'))
@@ -88,7 +93,7 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
   'logs and sockets': {
     xen: (values, names) => ({
       ...editStrings(values, 'serial', (serial) =>
-        serial.replace(/(?<=^file:)(?!\/dev\/).+|(?<=^unix:)[^,]+(?=.*,server)/, (path) => derivePath(path, names)),
+        serial.replace(createdSerialPathPattern, (path) => derivePath(path, names)),
       ),
       ...editStrings(values, 'channel', (channel) => {
         const { path } = parseKeyValueList(channel);
@@ -109,13 +114,15 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
         xml.set(log, { file: derivePath(log.attributes.file ?? '', names) });
     },
   },
-  // libvirt creates a new variable store if the element is empty.
-  'variables of UEFI': {
+  // libvirt creates a new variable store if the element names none.
+  'UEFI variables': {
     xml(xml) {
       for (const nvram of getChildElements(findElement(xml.root, 'os'), 'nvram')) {
         nvram.children = [];
         xml.set(nvram, { type: undefined });
       }
+      for (const store of getChildElements(findElement(xml.root, 'os'), 'varstore'))
+        xml.set(store, { path: undefined });
     },
   },
   'the mark of lab': {
@@ -124,83 +131,6 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
     },
   },
 };
-
-const exclusiveResources: readonly ExclusiveResource[] = [
-  // The UUID and MAC addresses are regenerated, but the user may explicitly specify the original's.
-  {
-    label: 'the UUID',
-    xen: (values) => [
-      ...getStrings(values, 'uuid'),
-      ...getStrings(values, 'vtpm').map((tpm) => parseKeyValueList(tpm).uuid),
-    ],
-    xml: (domain) => [findElement(domain, 'uuid')?.text],
-  },
-  {
-    label: 'the MAC address',
-    xen: (values) => getStrings(values, 'vif').map((vif) => parseKeyValueList(vif).mac?.toLowerCase()),
-    xml: (domain) =>
-      listDeviceChildren(domain, ['interface'], 'mac').map(({ attributes }) => attributes.address?.toLowerCase()),
-  },
-  {
-    label: 'the writable disk',
-    xen: (values) =>
-      getStrings(values, 'disk')
-        .map(parseXenDisk)
-        .map((disk) => (isDiskReadOnly(disk) ? '' : disk.path)),
-    xml: (domain) =>
-      listDevices(domain, ['disk'])
-        .filter((disk) => disk.attributes.device !== 'cdrom' && !findElement(disk, 'readonly'))
-        .map((disk) => findElement(disk, 'source')?.attributes ?? {})
-        .map(({ file, dev, dir, volume, name }) => file ?? dev ?? dir ?? volume ?? name),
-  },
-  {
-    label: 'the IP address',
-    xen: (values) => [
-      ...getStrings(values, 'vif').flatMap((vif) => parseKeyValueList(vif).ip?.split(' ')),
-      ...getStrings(values, 'ip'),
-      ...['extra', 'cmdline'].flatMap((key) => getStrings(values, key)).map(parseKernelIpArgument),
-    ],
-    xml: (domain) => [
-      ...listDeviceChildren(domain, ['interface'], 'ip').map(({ attributes }) => attributes.address),
-      ...listDeviceChildren(domain, ['interface'], 'filterref')
-        .flatMap((filter) => getChildElements(filter, 'parameter'))
-        .map(({ attributes: { name, value } }) => (name === 'IP' ? value : '')),
-      parseKernelIpArgument(findElement(domain, 'os', 'cmdline')?.text ?? ''),
-    ],
-  },
-  {
-    label: 'the host device',
-    xen: (values) => [
-      ...['pci', 'usbdev'].flatMap((key) => getStrings(values, key)),
-      ...['usbdevice', 'serial']
-        .flatMap((key) => getStrings(values, key))
-        .filter((item) => /^(host:|pipe:|\/dev\/)/.test(item)),
-    ],
-    xml: (domain) => [
-      ...listDevices(domain, ['hostdev', 'interface', ...characterDevices]).map(getHostResource),
-      ...listDeviceChildren(domain, ['tpm'], 'backend').map(
-        (backend) => findElement(backend, 'device')?.attributes.path,
-      ),
-      ...listDeviceChildren(domain, ['interface'], 'target')
-        .filter(isUnmanagedNic)
-        .map(({ attributes }) => attributes.dev),
-    ],
-  },
-  {
-    label: 'the TCP port',
-    xen: (values) =>
-      getStrings(values, 'serial').map((serial) => /^(?:tcp|telnet):.*?:(\d+),.*server/.exec(serial)?.[1]),
-    xml: (domain) =>
-      listDeviceChildren(domain, characterDevices, 'source').map(({ attributes: { mode, service } }) =>
-        mode === 'bind' ? service : '',
-      ),
-  },
-  {
-    label: 'the Python-computed value of',
-    xen: (values) => ['uuid', 'vif', 'disk', 'vfb'].filter((key) => values.has(key) && values.get(key) === undefined),
-    xml: () => [],
-  },
-];
 
 /**
  * Returns the edits that a Xen config file needs when it is cloned as `name`, or none if the name is unchanged.
@@ -222,30 +152,18 @@ export function regenerateXmlIdentifiers(xml: XmlEditor, name: string): void {
   for (const setting of Object.values(regeneratedSettings)) setting.xml(xml, { old, name });
 }
 
-export const isXmlText = (text: string): boolean => /^\s*</.test(text);
+/** libvirt accepts UUIDs in either case, with or without hyphens. */
+export const normalizeUuid = (uuid: string): string => uuid.replace(/[\s-]/g, '').toLowerCase();
 
-/**
- * Describes the resources that a clone still shares with its original, such as `the writable disk /srv/web.img`.
- * Returns none if both have the same name.
- * @throws InvalidInputError
- */
-export function findCloneConflicts(original: string, copy: string, file: string): readonly string[] {
-  const [before, after] = [original, copy].map((text) => {
-    if (isXmlText(text)) {
-      const domain = parseXml(text, 'domain', file);
-      return { name: findElement(domain, 'name')?.text, resources: describeResources(({ xml }) => xml(domain)) };
-    }
-    const values = parseDomainFileValues(text, file);
-    return { name: values.get('name'), resources: describeResources(({ xen }) => xen(values)) };
-  });
-  if (!before || !after || before.name === after.name) return [];
-  return [...new Set(after.resources)].filter((resource) => before.resources.includes(resource));
-}
-
-const describeResources = (find: (resource: ExclusiveResource) => readonly (string | undefined)[]) =>
-  exclusiveResources.flatMap((resource) =>
-    find(resource).flatMap((value) => (value ? `${resource.label} ${value}` : [])),
+/** Updates the UUID that the firmware reports, because libvirt rejects a domain whose two UUIDs differ. */
+export function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
+  const entries = getChildElements(xml.root, 'sysinfo').flatMap((info) =>
+    getChildElements(findElement(info, 'system'), 'entry'),
   );
+  for (const entry of entries)
+    if (entry.attributes.name === 'uuid' && normalizeUuid(entry.text) === normalizeUuid(oldUuid))
+      xml.set(entry, {}, uuid);
+}
 
 /** Xen's vendor prefix (OUI). */
 const xenMacPrefix = '00:16:3e';
@@ -262,7 +180,7 @@ export const generateMacForDomain = (text: string, file: string): string =>
   randomMac(isXmlText(text) ? getMacPrefix(parseXml(text, 'domain', file)) : xenMacPrefix);
 
 /** Substitutes the clone's name for the original's: `web-lan` → `web2-lan`. Returns undefined if it is absent. */
-function replaceDomainName(word: string, { old, name }: DomainNames): string | undefined {
+export function replaceDomainName(word: string, { old, name }: DomainNames): string | undefined {
   const index = old === '' ? -1 : word.indexOf(old);
   const isPartOfWord = /[a-z]/i.test(word.charAt(index - 1) + word.charAt(index + old.length));
   return index < 0 || isPartOfWord ? undefined : word.slice(0, index) + name + word.slice(index + old.length);
@@ -279,19 +197,23 @@ const derivePath = (path: string, names: DomainNames) =>
   path.replace(/[^/]*$/, (file) => replaceDomainName(file, names) ?? `${file}.${names.name}`);
 
 /**
- * With `vncunused`, Xen uses the first free display from `vncdisplay` up. `vnclisten` may also end in a display.
+ * With `vncunused`, Xen uses the first free display from `vncdisplay` up. A `vnclisten` with a colon goes to QEMU's
+ * `-vnc` as it is: `ADDRESS:DISPLAY` or `unix:PATH`, followed by options such as `websocket=PORT`.
  */
-function deriveVncSettings({
-  vncdisplay,
-  vncunused,
-  vnclisten,
-}: Readonly<Record<string, DomainConfigValue | undefined>>) {
+function deriveVncSettings(
+  { vncdisplay, vncunused, vnclisten }: Readonly<Record<string, DomainConfigValue | undefined>>,
+  names: DomainNames,
+) {
   const next = (display: string) => String(Number(display) + 1);
-  const listen = typeof vnclisten === 'string' ? vnclisten.replace(/(?<=^[^:]*:)\d+$/, next) : undefined;
+  const deriveListen = (listen: string) =>
+    listen
+      .replace(/^(\[[^\]]*\]:|[^:,]*:)(\d+)(?=,|$)/, (_, address: string, display: string) => address + next(display))
+      .replace(/(?<=^unix:)[^,]+/, (path) => derivePath(path, names))
+      .replace(/(?<=,websocket=)\d+(?=,|$)/, (port) => String(offsetPort(port, names.name) ?? port));
   return {
     vncdisplay: vncdisplay === undefined ? undefined : next(String(vncdisplay)),
     vncunused: vncunused === undefined || Number(vncunused) !== 0 ? undefined : '1',
-    vnclisten: listen,
+    vnclisten: typeof vnclisten === 'string' ? deriveListen(vnclisten) : undefined,
   };
 }
 
@@ -304,10 +226,7 @@ const convertNumericStrings = (values: Readonly<Record<string, string | undefine
 const offsetPort = (port: DomainConfigValue | undefined, name: string) =>
   Number(port) > 0 ? Number(port) + 10 + hash('sha256', name, 'buffer').readUInt8() : undefined;
 
-/** Returns the address from `ip=…` on a kernel command line. */
-const parseKernelIpArgument = (line: string) => /\bip=([\d.]+)/.exec(line)?.[1];
-
-const getStrings = (values: XenValues, key: string) => [values.get(key) ?? []].flat().map(String);
+export const getStrings = (values: XenValues, key: string) => [values.get(key) ?? []].flat().map(String);
 
 /** Edits a string value, or each string in a list. */
 function editStrings(values: XenValues, key: string, edit: (text: string) => string): DomainEdits {
@@ -316,27 +235,16 @@ function editStrings(values: XenValues, key: string, edit: (text: string) => str
   return typeof value === 'object' ? { [key]: value.map(edit) } : {};
 }
 
-const characterDevices = ['serial', 'console', 'parallel', 'channel'];
+export const characterDevices = ['serial', 'console', 'parallel', 'channel'];
 
-const listDevices = (domain: Element, kinds: readonly string[]) =>
+export const listDevices = (domain: Element, kinds: readonly string[]) =>
   getChildElements(findElement(domain, 'devices')).filter(({ name }) => kinds.includes(name));
 
-const listDeviceChildren = (domain: Element, kinds: readonly string[], part: string) =>
+export const listDeviceChildren = (domain: Element, kinds: readonly string[], part: string) =>
   listDevices(domain, kinds).flatMap((device) => getChildElements(device, part));
 
-/** Returns the host device, pipe or socket that a domain's device uses exclusively. */
-function getHostResource(device: Element): string | undefined {
-  const source = findElement(device, 'source');
-  const { type = '' } = device.attributes;
-  if (['vhostuser', 'dev', 'pipe'].includes(type)) return source?.attributes.path;
-  if (device.name !== 'hostdev' && type !== 'hostdev') return undefined;
-  return getChildElements(source)
-    .flatMap(({ attributes }) => Object.values(attributes))
-    .join(':');
-}
-
 /** Checks whether the interface named in this `<target>` is created outside libvirt. */
-const isUnmanagedNic = ({ attributes }: Element) => attributes.managed === 'no';
+export const isUnmanagedNic = ({ attributes }: Element) => attributes.managed === 'no';
 
 /** Gives a character device a new path if the domain creates a socket or writes a file there. */
 function regenerateSourcePath(xml: XmlEditor, device: Element, names: DomainNames): void {

@@ -1,10 +1,10 @@
 import { invalidInput } from '../model/errors.ts';
 import type { DiskSpec } from './disk-spec.ts';
 import { LAB_XML_NAMESPACE, type DomainOwnershipMarker, parseMemoryElementMiB } from './domain-facts.ts';
-import { regenerateXmlIdentifiers } from './domain-copy.ts';
+import { listDevices, normalizeUuid, regenerateXmlIdentifiers, setSmbiosUuid } from './domain-copy.ts';
 import type { Vif } from './vif-spec.ts';
 import { cloneXmlElement, XmlEditor } from './xml-editor.ts';
-import { getChildElements, findElement, type Element, XmlElement } from './xml.ts';
+import { getChildElements, findElement, type Element, parseXml, XmlElement } from './xml.ts';
 
 /** The values to set in a domain. Undefined values stay as they are. Memory is in MiB. */
 export interface DomainXmlEdits {
@@ -64,19 +64,6 @@ export function editDomainXml(text: string, desired: DomainXmlEdits, file: strin
   return xml.toString();
 }
 
-/** libvirt accepts UUIDs in either case, with or without hyphens. */
-const normalizeUuid = (uuid: string) => uuid.replace(/[\s-]/g, '').toLowerCase();
-
-/** Updates the UUID that the firmware reports, because libvirt rejects a domain whose two UUIDs differ. */
-function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
-  const entries = getChildElements(xml.root, 'sysinfo').flatMap((info) =>
-    getChildElements(findElement(info, 'system'), 'entry'),
-  );
-  for (const entry of entries)
-    if (entry.attributes.name === 'uuid' && normalizeUuid(entry.text) === normalizeUuid(oldUuid))
-      xml.set(entry, {}, uuid);
-}
-
 const getDeviceName = (disk: Element) => findElement(disk, 'target')?.attributes.dev;
 const getDeviceKind = (disk: Element) => disk.attributes.device ?? 'disk';
 
@@ -130,9 +117,7 @@ function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly
   const source = findElement(disk, 'source');
   const keepsSerial = source?.attributes[key] === path && findElement(disk, 'serial') !== undefined;
   if (serial !== undefined && !keepsSerial) xml.put(disk, 'serial', {}, serial);
-  // A running domain's XML also lists the image's backing files, which do not apply to the new image.
-  if (source?.attributes[key] !== path)
-    for (const backing of getChildElements(disk, 'backingStore')) xml.remove(backing);
+  if (source?.attributes[key] !== path) removeImageDescription(xml, disk);
   // A local file needs no server credentials.
   for (const auth of getChildElements(disk, 'auth')) xml.remove(auth);
   if (path !== '') setSource(xml, disk, type, { [key]: path });
@@ -148,6 +133,43 @@ function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly
     if (isEnabled) xml.put(disk, name);
     else if (flag) xml.remove(flag);
   }
+}
+
+/** The children of a disk's `<source>` that say how to access any image, rather than describe one. */
+const ACCESS_ELEMENTS = ['seclabel', 'reservations'];
+
+/** Removes what applies only to a disk's old image: its backing files, data file, slices, encryption and so on. */
+function removeImageDescription(xml: XmlEditor, disk: Element): void {
+  const source = findElement(disk, 'source');
+  const stale = [
+    ...getChildElements(disk).filter(({ name }) => ['backingStore', 'mirror', 'encryption'].includes(name)),
+    ...getChildElements(source).filter(({ name }) => !ACCESS_ELEMENTS.includes(name)),
+  ];
+  for (const element of stale) xml.remove(element);
+  // With `fdgroup`, QEMU gets open file descriptors and the path is only a label.
+  if (source) xml.set(source, { fdgroup: undefined });
+}
+
+/** What to do about an element that `removeImageDescription` removes, if the new image is a plain copy of the old. */
+const ADVICE_FOR_COPIES = new Map([
+  ['dataStore', "a plain copy still writes to the original's data file, so copy the image with qemu-img convert"],
+  ['encryption', 'add it again if the new image is encrypted'],
+  ['slices', 'add it again if the new image has the same layout'],
+]);
+
+/**
+ * Describes the elements that an edit removed with a disk's old image, and that a copy of that image would need.
+ * @throws InvalidInputError if either text is not a `<domain>`
+ */
+export function describeRemovedImageSettings(original: string, edited: string, file: string): readonly string[] {
+  const [before = [], after] = [original, edited].map((text) =>
+    listDevices(parseXml(text, 'domain', file), ['disk']).flatMap((disk) =>
+      [...ADVICE_FOR_COPIES]
+        .filter(([name]) => findElement(disk, name) ?? findElement(disk, 'source', name))
+        .map(([name, advice]) => `removed the old image's <${name}> from disk ${getDeviceName(disk) ?? ''}; ${advice}`),
+    ),
+  );
+  return [...new Set(before).difference(new Set(after))];
 }
 
 /** Sets the type and source of a disk or interface. Changing the type clears the old source. */

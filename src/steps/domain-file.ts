@@ -1,4 +1,5 @@
-import { isXmlText, findCloneConflicts } from '../formats/domain-copy.ts';
+import { findCloneConflicts } from '../formats/clone-conflicts.ts';
+import { assertDomainDefinition, isXmlText } from '../formats/domain-definition.ts';
 import { parseOwnershipMarker, stripMarkerChecksum } from '../formats/ownership-marker.ts';
 import { UnmanagedObjectError, NotReadyError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
@@ -7,6 +8,7 @@ import type { ExistingGuests, GuestIdentity } from '../config/existing-guests.ts
 import type { Guest, Lab } from '../config/lab.ts';
 import { guestNameSchema } from '../config/schema/values.ts';
 import { noticeChange, decodeText } from '../model/change.ts';
+import { decodeUserText } from '../util/user-files.ts';
 import { formatAdoptArgs, createUnmanagedError, type OwningLab } from './ownership.ts';
 import { isBackupPath, planManagedFile } from './managed-file.ts';
 import { task } from './task.ts';
@@ -36,11 +38,12 @@ export function ensureDomainConfigFile(
     const currentOwner = text === undefined ? owner.name : parseOwnershipMarker(text, path)?.lab;
     if (currentOwner !== owner.name && !adopt.includes(path))
       throw createUnmanagedError(path, currentOwner, formatAdoptArgs(adopt, name));
-    // An interrupted cp leaves an empty file, which lacks the template's boot settings.
-    const source = text === undefined || text === '' ? decodeText(baseBytes) : text;
-    if (source === undefined)
-      throw new NotReadyError(base, `cannot create ${path}: its template ${base} does not exist`);
     const isManaged = text !== undefined && currentOwner === owner.name;
+    // An interrupted cp leaves an empty file, which lacks the template's boot settings.
+    const [sourcePath, sourceBytes] = text ? [path, existingBytes] : [base, baseBytes];
+    if (sourceBytes === undefined)
+      throw new NotReadyError(base, `cannot create ${path}: its template ${base} does not exist`);
+    const source = isManaged && text ? text : decodeDefinition(sourceBytes, sourcePath);
     // A node's disk contains the cluster's keys.
     if (isManaged && !guest.cluster && ownerPattern.exec(stripMarkerChecksum(text))?.[2] === 'node')
       throw new UnmanagedObjectError(
@@ -52,11 +55,11 @@ export function ensureDomainConfigFile(
     const marked = isManaged
       ? stripMarkerChecksum(text).replace(ownerPattern, line)
       : line + stripMarkerChecksum(source).replace(ownerPattern, '');
-    const desired = edit(marked, text === undefined ? base : path);
+    const desired = edit(marked, sourcePath);
     // A checksum mismatch alone is no reason to rewrite the file: users may edit the lines that lab does not set.
     if (isManaged && stripMarkerChecksum(text) === desired) return [];
     const from = text === undefined ? { path: base, text: source } : undefined;
-    const shared = from ? findCloneConflicts(source, desired, base) : [];
+    const shared = text ? [] : findCloneConflicts(source, desired, base);
     return [
       ...(await planManagedFile(readers, { name: owner.name, adopt }, { path, mode: 0o644, text: desired, from })),
       ...shared.map((setting) =>
@@ -64,6 +67,17 @@ export function ensureDomainConfigFile(
       ),
     ];
   });
+}
+
+/**
+ * Decodes a definition that the user may have written. An XML declaration is dropped, because the ownership marker
+ * takes the first line and the copy is in UTF-8.
+ * @throws InvalidInputError
+ */
+function decodeDefinition(bytes: Uint8Array, path: string): string {
+  const text = decodeUserText(bytes, path, 'a domain file');
+  assertDomainDefinition(text, path);
+  return text.replace(/^<\?xml\s[^>]*>\s*/, '');
 }
 
 /**

@@ -13,49 +13,73 @@ const base =
   'disk = [ "tap:aio:/guests/default.img,xvda,w" ]\n' +
   'vif = [ "" ] # net\n';
 
-const rewriteText = (text: string | Buffer, options: RewriteOptions) =>
-  rewriteDomainFile(Buffer.from(text as string), options, '/etc/xen/Default').bytes;
+const rewriteText = (text: string, options: RewriteOptions) =>
+  rewriteDomainFile(text, options, '/etc/xen/Default').text;
 
 it('makes only the requested edits', () => {
   const disk = ['tap:aio:/guests/molly.img,xvda,w', 'tap:aio:/guests/quorum.dsk,xvdb,w!'];
-  const text = rewriteText(base, { name: 'molly', disk, vif: ['mac=00:16:3e:00:cf:fe,bridge=xenbr0'] }).toString();
+  const text = rewriteText(base, { name: 'molly', disk, vif: ['mac=00:16:3e:00:cf:fe,bridge=xenbr0'] });
   expect(text).toContain('name = "molly"\n');
   expect(text).toContain('quorum.dsk,xvdb,w!');
   expect(text).toContain('vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ] # net\n');
 });
 
 it('keeps the old lines with --annotate', () => {
-  expect(rewriteText(base, { name: 'molly', annotate: true }).toString()).toMatch(
-    /^# name = "Default"\nname = "molly"\n/,
-  );
+  expect(rewriteText(base, { name: 'molly', annotate: true })).toMatch(/^# name = "Default"\nname = "molly"\n/);
 });
 
-it('returns the input byte for byte if no edit is requested', () => {
-  for (const bytes of [
-    Buffer.from(base),
-    Buffer.from(`\uFEFF${base}`),
-    Buffer.from(`# caf\xe9\r\n${base}`, 'latin1'),
-  ]) {
-    expect(rewriteText(bytes, {})).toEqual(bytes);
-  }
+it('returns the input unchanged if no edit is requested', () => {
+  expect(rewriteText(`# café\r\n${base}`, {})).toBe(`# café\r\n${base}`);
 });
 
-it('preserves bytes in a legacy encoding', () => {
-  const latin = rewriteText(Buffer.from(`# caf\xe9\n${base}`, 'latin1'), { disk: ['/guests/ä.img,raw,xvda,rw'] });
-  expect(latin.subarray(0, 7)).toEqual(Buffer.from('# caf\xe9\n', 'latin1'));
-  expect(latin.includes(Buffer.from('/guests/ä.img'))).toBe(true);
+function runRewrite(content: string | Buffer, ...args: readonly string[]) {
+  const cwd = createTempDirectory();
+  writeFileSync(join(cwd, 'web'), content);
+  return runLab(['rewrite', 'web', ...args], { cwd });
+}
+
+const renderDeclaredXml = (encoding: string, name = 'web') =>
+  `<?xml version="1.0" encoding="${encoding}"?>\n<domain><name>${name}</name></domain>\n`;
+
+it('clones a Xen config in UTF-16', async () => {
+  const { stdout, stderr } = await runRewrite(Buffer.from(`\uFEFF${base}`, 'utf16le'), '--name', 'molly');
+
+  expect(stdout).toMatch(/^name = "molly"\nuuid = "(?!54a64a64)/);
+  expect(stderr).toContain('the writable disk /guests/default.img');
 });
 
 it.each([
-  ['with non-ASCII characters', '<!-- caf\xe9 -->'],
-  ['with ASCII only', ''],
-])('writes a path into Latin-1 XML %s', (_, comment) => {
-  const disk = "<disk type='file' device='disk'><source file='/a'/><target dev='vda'/></disk>";
-  const head = `<?xml version="1.0" encoding="ISO-8859-1"?>${comment}`;
-  const xml = `${head}<domain type='kvm'><name>a</name><devices>${disk}</devices></domain>`;
-  const latin = rewriteText(Buffer.from(xml, 'latin1'), { disk: ['/guests/ä€😀.img,raw,vda,w'] }).toString('latin1');
-  expect(latin).toContain(head);
-  expect(latin).toContain("file='/guests/\xe4&#8364;&#128512;.img'");
+  ['UTF-16', Buffer.from(`\uFEFF${renderDeclaredXml('UTF-16')}`, 'utf16le')],
+  ['ISO-8859-1', renderDeclaredXml('ISO-8859-1')],
+])('declares UTF-8 for XML that was in %s', async (_, content) => {
+  expect((await runRewrite(content, '--name', 'molly')).stdout).toBe(renderDeclaredXml('UTF-8', 'molly'));
+});
+
+it.each([
+  ['', 'web: is empty'],
+  ['\n \n', 'web: is empty'],
+  ['# name = "web"\n', 'web: not a Xen domain config file: it sets none of name'],
+  ['NAME="Debian"\nVERSION_ID="12"\n', 'web: not a Xen domain config file: it sets none of name'],
+  ['setlocale: No such file\n<domain\ntype="kvm"\n>\n<name>web</name></domain>', 'web:1:1: malformed XML'],
+  [Buffer.from(`${base}# caf\xe9\n`, 'latin1'), 'web:5:6: invalid UTF-8'],
+  [renderDeclaredXml('ISO-8859-1', 'wéb'), 'web:2:16: this character is in Unicode, but the XML declaration says ISO'],
+])('refuses the input %j', async (content, message) => {
+  const { code, stdout, stderr } = await runRewrite(content, '--name', 'molly', '--disk', '/guests/molly.img,xvda');
+
+  expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
+  expect(stderr.replaceAll(/\s+/g, ' ')).toContain(message);
+});
+
+it('says that it removed the data file of a replaced image', async () => {
+  const source = "<source file='/a.qcow2'><dataStore><source file='/a.data'/></dataStore></source>";
+  const disk = `<disk type='file'><driver type='qcow2'/>${source}<target dev='vda'/></disk>`;
+
+  const { stdout, stderr } = await runRewrite(`<domain><devices>${disk}</devices></domain>`, '--disk', '/b.qcow2,vda');
+
+  expect(stdout).not.toContain('/a.');
+  expect(stderr.replaceAll(/\s+/g, ' ')).toMatch(
+    /removed the old image's <dataStore> from disk vda;.*qemu-img convert/,
+  );
 });
 
 const invalidArguments: readonly (readonly [readonly string[], string])[] = [
@@ -107,7 +131,7 @@ it('edits libvirt domain XML', () => {
 </domain>
 `;
   const options = { name: 'molly', disk: ['/guests/molly.img,vda,w'], vif: ['mac=52:54:00:00:cf:fe,bridge=br1'] };
-  expect(rewriteText(xml, options).toString()).toBe(
+  expect(rewriteText(xml, options)).toBe(
     xml.replace('Default', 'molly').replace('default.img', 'molly.img').replace('cf:fd', 'cf:fe').replace('br0', 'br1'),
   );
 });
@@ -118,10 +142,7 @@ it('rejects other XML', () => {
 });
 
 it('warns on stderr about what the copy still shares, and exits with 0', async () => {
-  const cwd = createTempDirectory();
-  writeFileSync(join(cwd, 'web.cfg'), base);
-
-  const { code, stderr } = await runLab(['rewrite', 'web.cfg', '--name', 'molly', '--vif', 'mac=new'], { cwd });
+  const { code, stderr } = await runRewrite(base, '--name', 'molly', '--vif', 'mac=new');
 
   expect(code).toBe(0);
   expect(stderr).toBe('lab: the clone still shares the writable disk /guests/default.img with the original\n');
@@ -133,9 +154,7 @@ it.each([
   [['--disk', 'file:/srv/a.img,ioemu:hdb,w', '--disk', 'phy:/dev/cdrom,ioemu:hdc:cdrom,r']],
   [['--uuid', '46fcd834-e5b5-17ba-c3df-a4091fd62955']],
 ])('writes %j to a domain config file because Xen accepts it', async (args) => {
-  const cwd = createTempDirectory();
-  writeFileSync(join(cwd, 'web.cfg'), base);
-  const { code, stdout } = await runLab(['rewrite', 'web.cfg', ...args], { cwd });
+  const { code, stdout } = await runRewrite(base, ...args);
   expect(code).toBe(0);
   for (const value of args.filter((arg) => !arg.startsWith('--'))) expect(stdout).toContain(`"${value}"`);
 });
@@ -166,7 +185,7 @@ it.each([
   ['xvdaa', withDisks('xvda')],
   ['sda:cdrom', renderXmlWithDisks('vda')],
 ])('adds %s alongside the disks in %j', (device, text) => {
-  expect(String(rewriteText(text, { disk: [`/guests/molly.img,${device}`] }))).toContain('/guests/molly.img');
+  expect(rewriteText(text, { disk: [`/guests/molly.img,${device}`] })).toContain('/guests/molly.img');
 });
 
 it('rejects a disk field that cannot be written as libvirt XML', () => {
@@ -180,7 +199,7 @@ it('also updates the firmware UUID, because libvirt rejects a mismatch', () => {
   const xml = (id: string) =>
     `<domain><uuid>${id}</uuid>` +
     `<sysinfo type='smbios'><system><entry name='uuid'>${id}</entry></system></sysinfo></domain>`;
-  expect(rewriteText(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid }).toString()).toBe(xml(uuid));
+  expect(rewriteText(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid })).toBe(xml(uuid));
 });
 
 it.each([
@@ -197,5 +216,5 @@ it.each([
   const xml = (name: string, genid: string, devices: string) =>
     `<domain><name>${name}</name><genid>${genid}</genid><devices>${devices}</devices></domain>`;
   // `molly ` and `molly` are different names.
-  expect(rewriteText(xml('molly ', uuid, device), { name: 'molly' }).toString()).toBe(xml('molly', '', expected));
+  expect(rewriteText(xml('molly ', uuid, device), { name: 'molly' })).toBe(xml('molly', '', expected));
 });

@@ -12,10 +12,7 @@ import { type SampleDomain, libvirtDomains, getCopyOptions, xenDomains } from '.
  */
 
 const domains = [...xenDomains, ...libvirtDomains];
-const rewrite = (text: string, options: RewriteOptions) => {
-  const { bytes, shared } = rewriteDomainFile(Buffer.from(text), options, 'web');
-  return { text: bytes.toString(), shared };
-};
+const rewrite = (text: string, options: RewriteOptions) => rewriteDomainFile(text, options, 'web');
 const findDomainText = (styleFragment: string) =>
   (domains.find(({ style }) => style.includes(styleFragment)) as SampleDomain).text;
 
@@ -65,7 +62,7 @@ describe.each(domains)('$style', (domain) => {
   });
 
   test('renaming to the same name changes nothing', () =>
-    expect(rewrite(text, { name: 'web' })).toEqual({ text, shared: [] }));
+    expect(rewrite(text, { name: 'web' })).toEqual({ text, shared: [], removed: [] }));
 });
 
 test.each([

@@ -30,8 +30,8 @@ Anything you do not specify is preserved, including disk formats, bridges, other
 disks and NICs, and comments. --disk accepts both xm and xl syntax.
 
 Changing the name produces a clone with its own UUID, MAC addresses, interface names,
-display ports, logs and sockets. Any writable disk or address that the clone
-still shares with the original is reported on stderr.
+display ports, logs and sockets. Any writable path, port, address, device or identifier
+that the clone still shares with the original is reported on stderr.
 
 Examples:
   lab rewrite /etc/xen/Default --name molly --disk /guests/molly.img,xvda --annotate
@@ -43,8 +43,9 @@ Examples:
     const text = await (file === '-'
       ? readStdin()
       : readUserStream(() => createReadStream(file), file, 'a domain file'));
-    const result = rewriteDomainFile(Buffer.from(text), options, displayName);
-    process.stdout.write(result.bytes);
+    const result = rewriteDomainFile(text, options, displayName);
+    process.stdout.write(result.text);
+    for (const message of result.removed) printMessage(message);
     for (const item of result.shared) printMessage(`the clone still shares ${item} with the original`);
   });
 

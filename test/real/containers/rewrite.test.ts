@@ -18,8 +18,7 @@ beforeAll(async () => {
   sandboxRoot = join(getLocalMachine().cache, images.find((name) => name.startsWith('box-')) ?? '', 'root');
 });
 
-const rewrite = (text: string, options: RewriteOptions) =>
-  rewriteDomainFile(Buffer.from(text), options, 'web').bytes.toString();
+const rewrite = (text: string, options: RewriteOptions) => rewriteDomainFile(text, options, 'web').text;
 
 /** Returns each file's disks as parsed by xl, or null if xl rejects the file. */
 async function parseWithXl(...texts: readonly string[]) {
