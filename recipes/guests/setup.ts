@@ -1,4 +1,4 @@
-import type { Lab } from '../../src/config/lab.ts';
+import type { Guest, Lab } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import type { Step } from '../../src/model/step.ts';
@@ -6,7 +6,16 @@ import { ensureBootstrapped } from '../../src/steps/bootstrap.ts';
 import type { RecipeBuilder } from '../../src/steps/chapter.ts';
 import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
 import { ensureMountsCopied } from '../../src/steps/mounts/copied-mounts.ts';
+import type { GuestProbes } from '../../src/steps/reboots.ts';
 import { needsMountCopies } from './mounts.ts';
+
+function createGuestProbes(lab: Lab, guest: Guest): GuestProbes {
+  const { hypervisor, system } = getDrivers(lab);
+  return {
+    hasBooted: async (reader) => (await system.bootState(reader)).done,
+    isPoweredOn: (readers) => hypervisor.isRunning(readers, guest),
+  };
+}
 
 /**
  * Adds the steps that apply `mounts` and `setup` from lab.yaml to the running guests.
@@ -20,10 +29,11 @@ export function addGuestSetupSteps({ on, onEach }: RecipeBuilder, lab: Lab, boot
   // Set up one guest at a time, because upgrading the cluster software stops the cluster on that guest.
   const options = { lacksSystemd: getDrivers(lab).system.lacksSystemd, guests: lab.guests };
   let after = [...bootSteps, ...copies];
-  for (const { name, setup } of lab.guests) {
+  for (const guest of lab.guests) {
+    const { name, setup } = guest;
     if (!setup) continue;
-    const step = on(name).step(`setup-${name}`, ensureGuestSetup(`Set up ${name}`, setup, options), { after });
-    after = [...after, step];
+    const task = ensureGuestSetup(`Set up ${name}`, setup, { ...options, probes: createGuestProbes(lab, guest) });
+    after = [...after, on(name).step(`setup-${name}`, task, { after })];
   }
 }
 
@@ -31,5 +41,6 @@ export function addGuestSetupSteps({ on, onEach }: RecipeBuilder, lab: Lab, boot
 export function addBootstrapStep({ on }: RecipeBuilder, lab: NodesOnlyLab): void {
   const [first] = lab.guests;
   const { bootstrap } = lab.cluster;
-  if (first && bootstrap?.length) on(first.name).step('bootstrap', ensureBootstrapped(lab, bootstrap));
+  if (first && bootstrap?.length)
+    on(first.name).step('bootstrap', ensureBootstrapped(lab, bootstrap, createGuestProbes(lab, first)));
 }

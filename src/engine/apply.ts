@@ -84,7 +84,8 @@ export async function applyChange(
   } else if (change.is === 'file') {
     await host.writeFile(change.path, change.large ?? change.after, change.mode, midway);
   } else if (change.is === 'command') {
-    await runCommand(change, host, timeoutScale, { midway, onLine: change.progress?.(reportProgress) });
+    const run = () => runCommand(change, host, timeoutScale, { midway, onLine: change.progress?.(reportProgress) });
+    await (change.supervise ? change.supervise(run, reportProgress, signal) : run());
   } else {
     if (midway) setImmediate(midway);
     await change.act(host, reportProgress, signal);

@@ -96,6 +96,11 @@ async function attemptStep(execution: Execution, assessment: StepAssessment, rea
   if (assessment.is === 'failed') throw assessment.error;
   await run.journal.add({ is: 'started', id: step.id });
   const changes = getPendingChanges(assessment);
+  const [first] = changes;
+  if (first?.is === 'act' && first.isBarrier) {
+    await applyChanges(execution, [first]);
+    return attemptStep(execution, await assessStep(step, run.readContext), reason);
+  }
   if (applied.length === 0) applied.push(...changes);
   let evidence: Evidence | undefined;
   if ('run' in step) {

@@ -72,8 +72,8 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   sbd: /^-d [^ ]+ (dump|list)$/,
   service: /^[^ ]+ status$/,
   sfdisk: /^-d /,
-  // This script's VM has no disks or network.
-  sh: /^-c # probe-kvm\.sh\n/,
+  // The VM of probe-kvm.sh has no disks or network.
+  sh: /^-c # (probe-kvm|is-shutting-down)\.sh\n/,
   // `-y` prints the public key. The empty passphrase prevents a prompt.
   'ssh-keygen': /^-y -P {2}-f [^ ]+$/,
   stonith_admin: /^-l [^ ]+$/,

@@ -135,13 +135,29 @@ export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, M
   readonly gracePeriodMs?: number;
   /** See `CommandOptions`. */
   readonly leavesNoProcess?: true;
+  readonly supervise?: CommandSupervisor;
 }
+
+/**
+ * Observes the host before and after a command, and has the last word on whether the command succeeded.
+ * @param run - runs the command, and throws if it fails. Must be called exactly once.
+ */
+export type CommandSupervisor = (
+  run: () => Promise<void>,
+  reportProgress: (text: string) => void,
+  signal?: AbortSignal,
+) => Promise<void>;
 
 /** Runs arbitrary code. Use this only if the change cannot be expressed as a file or a command. */
 interface ActionChange extends ChangeTarget, ChangeEffect, MayBeUserCommand {
   readonly is: 'act';
   readonly message: string;
   readonly destroys?: string;
+  /**
+   * Set on a step's first change if it waits for something that decides what the step must do. The engine then plans
+   * the step again, so the changes that follow are only a prediction.
+   */
+  readonly isBarrier?: true;
   /** @param signal - aborted when the run is interrupted. An action that only waits must then throw its reason. */
   act(host: Host, reportProgress: (text: string) => void, signal?: AbortSignal): Promise<void>;
 }

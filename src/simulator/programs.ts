@@ -43,17 +43,21 @@ const probeKvm: ProgramHandler = ({ world, machine, args: [qemu = '', seconds, k
   return { code: 0, stdout: `${bios}[    0.000000] Linux version 6.1.0-41-amd64\n`, seconds: 1 };
 };
 
-/** `run-once.sh RECORD ID DONE_LINE IF_CANCELLED COMMAND…` */
+/** `run-once.sh RECORD ID COMMAND…` */
 const runOnce: ProgramHandler = (call) => {
-  const [record = '', id, doneLine, , ...command] = call.args;
+  const [record = '', id, ...command] = call.args;
   const { tree } = call.machine;
   const append = (line = '') => tree.write(record, `${tree.readText(record) ?? ''}${line}\n`, 0o600);
   // The real command outlives a lab that is killed, so `midway` comes only after its result.
   const result = runAsUserCommand(() => runProgram({ ...call, midway: () => {} }, command));
   append(`started ${id}`);
-  append(result.code === 0 ? doneLine : `failed ${id}`);
+  append(result.code === 0 ? id : `failed ${id}`);
   return result;
 };
+
+/** `run-script.sh END_MARKER [INTERPRETER]`, with the script on stdin. */
+const runScript: ProgramHandler = ({ args: [endMarker = ''], input, ...call }) =>
+  runProgram({ ...call, input: Buffer.alloc(0) }, ['sh', '-c', input.toString().slice(0, -endMarker.length)]);
 
 /**
  * `sh FILE` or `sh -c`. Supports a single unquoted command, cibadmin, `"$@" || …`, `… exec "$@"` and the command
@@ -73,6 +77,9 @@ const shell: ProgramHandler = (call) => {
     return first.code === 0 || line.endsWith('"$@"; }') ? first : fail(2, `sh: not simulated: ${line}`);
   }
   if (line.startsWith('# run-once.sh\n')) return runOnce({ ...call, args: extra.slice(1) });
+  if (line.startsWith('# run-script.sh\n')) return runScript({ ...call, args: extra.slice(1) });
+  // A simulated guest shuts down at once.
+  if (line.startsWith('# is-shutting-down.sh\n')) return { code: 1 };
   if (line.startsWith('# probe-kvm.sh\n')) return probeKvm({ ...call, args: extra.slice(1) });
   // cibadmin with a file, followed by crm_verify(8) to explain a rejection.
   if (flag === '-c' && line.startsWith('cibadmin '))

@@ -7,12 +7,14 @@ import { type Change, decodeText, file, noticeChange } from '../model/change.ts'
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { HostReaders, Task } from '../model/step.ts';
+import type { GuestProbes } from './reboots.ts';
 import {
   assertEarlierAttemptEnded,
   formatAppendCommand,
   listSuccessLines,
   type OnceOnlyCommand,
   parseCommandRecord,
+  planLeftoverWait,
   planOnceOnlyCommand,
   quoteCommand,
   type RecordLocation,
@@ -31,10 +33,7 @@ const beginLine = 'begin';
 const completeLine = 'complete';
 const key = 'cluster.bootstrap';
 
-function toCommand(text: string): OnceOnlyCommand {
-  const id = hash('sha256', text);
-  return { id, text, doneLine: id };
-}
+const toCommand = (text: string): OnceOnlyCommand => ({ id: hash('sha256', text), text });
 
 /**
  * Matches commands with the recorded successes by their text alone.
@@ -104,12 +103,14 @@ export async function isBootstrapComplete(node: HostReader): Promise<boolean> {
 }
 
 /** Runs `cluster.bootstrap` on the step's host, except for the commands that have succeeded. */
-export function ensureBootstrapped(lab: Lab, texts: readonly string[]): Task {
+export function ensureBootstrapped(lab: Lab, texts: readonly string[], probes: GuestProbes): Task {
   const commands = texts.map(toCommand);
-  const expectedChanges = commands.flatMap((item) =>
-    planOnceOnlyCommand(recordPath, item, { onlyIf: 'it has not run before' }),
-  );
+  const predict = (item: OnceOnlyCommand) => planOnceOnlyCommand(recordPath, item, { onlyIf: 'it has not run before' });
+  const expectedChanges = commands.map(predict);
   return task({ title: 'Bootstrap the cluster', purpose: 'lab-file', expectedChanges }, async (readers) => {
+    const site = { key, readers, probes };
+    // The record is final only once no command is running, so look for one first.
+    const leftoverWait = (await isBootstrapComplete(readers.host)) ? undefined : await planLeftoverWait(site);
     const [{ copies, text, location }, note] = await Promise.all([
       readRecord(readers, lab),
       planBootstrapNote(readers, lab),
@@ -127,6 +128,7 @@ export function ensureBootstrapped(lab: Lab, texts: readonly string[]): Task {
     const { pending, unmatched } = matchCommands(commands, succeeded);
     if (lines.includes(completeLine))
       return [...pending.map(describeIgnored).map(noticeChange), ...planCopies(), ...note];
+    if (leftoverWait) return [leftoverWait, ...pending.filter(({ id }) => id !== unfinished?.id).map(predict)];
     await assertEarlierAttemptEnded(readers, { key, location, attempt: unfinished, commands, guests: lab.guests });
     const edited = pending.filter(({ id }) => !lines.includes(`failed ${id}`));
     if (unmatched.length > 0 && edited.length > 0) throw createAmbiguousEditError(location, edited, unmatched);
@@ -135,7 +137,7 @@ export function ensureBootstrapped(lab: Lab, texts: readonly string[]): Task {
     for (const item of pending) {
       lines.push(...listSuccessLines(item));
       copies.set(readers.host.name, renderLines());
-      changes.push(...planOnceOnlyCommand(recordPath, item), ...planCopies());
+      changes.push(planOnceOnlyCommand(recordPath, item, { site }), ...planCopies());
     }
     lines.push(completeLine);
     return [...changes, ...planCopies()];

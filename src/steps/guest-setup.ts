@@ -8,10 +8,13 @@ import type { HostReader } from '../model/host.ts';
 import type { HostReaders, Task } from '../model/step.ts';
 import { withServicePresets } from './disabled-services.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
+import type { GuestProbes } from './reboots.ts';
 import {
   assertEarlierAttemptEnded,
+  type CommandSite,
   type EarlierAttempt,
   parseCommandRecord,
+  planLeftoverWait,
   planOnceOnlyCommand,
   quoteCommand,
 } from './run-once.ts';
@@ -30,13 +33,13 @@ import { task } from './task.ts';
  * While commands run, it is also their record (run-once.ts).
  */
 const recordPath = `${GUEST_STATE_DIRECTORY}/setup`;
+const key = 'setup.run';
 
 /** Lists the changes that the dry run shows for a guest that is not running yet. */
 function predictSetupChanges(
   { packages, packageFiles, run }: GuestSetup,
   debs: readonly { upload: Change }[],
   copies: readonly SetupFileCopy[],
-  lacksSystemd?: boolean,
 ): readonly Change[] {
   const names = [...packages, ...packageFiles.map(({ name }) => name)];
   return [
@@ -45,17 +48,21 @@ function predictSetupChanges(
       ? [placeholderChange(`install packages if missing: ${names.join(' ')}`, { installs: names })]
       : []),
     ...copies.flatMap((copy) => copy.expectedChanges),
-    ...prepareCommands(run, [], [], lacksSystemd).flatMap(({ changes }) => changes),
+    ...prepareCommands(run, [], []).map(({ change }) => change),
     ...(debs.length + copies.length + run.length > 0
       ? [placeholderChange(`record the completed setup in ${recordPath}`)]
       : []),
   ];
 }
 
+const alwaysUp: GuestProbes = { hasBooted: () => Promise.resolve(true), isPoweredOn: () => Promise.resolve(true) };
+
 interface SetupOptions {
   readonly lacksSystemd?: boolean;
   /** The guests that the commands may reach with ssh. */
   readonly guests?: readonly Guest[];
+  /** May be omitted if the step is only planned. */
+  readonly probes?: GuestProbes;
 }
 
 /**
@@ -63,17 +70,18 @@ interface SetupOptions {
  * @throws InvalidInputError if a local file cannot be read
  */
 export function ensureGuestSetup(title: string, setup: GuestSetup, options: SetupOptions = {}): Task {
-  const { lacksSystemd, guests = [] } = options;
+  const { lacksSystemd, guests = [], probes = alwaysUp } = options;
   const hints = lacksSystemd ? initScriptHints : systemdHints;
   const { packages, packageFiles, files, run } = setup;
   const debs = packageFiles.map(createPackageUpload);
   const copies = files.map(createSetupFileCopy);
-  const expectedChanges = predictSetupChanges(setup, debs, copies, lacksSystemd);
+  const expectedChanges = predictSetupChanges(setup, debs, copies);
   // A command that fails may already have modified a file.
   const cleanUp = run.length > 0 ? planEditCheckpoint(copies) : [];
   return task({ title, expectedChanges, cleanUp }, async (readers) => {
     const { host } = readers;
-    const found = await host.readFile(recordPath);
+    const site = { key, readers, probes };
+    const { found, leftoverWait } = await readRecord(site);
     const recorded = decodeText(found) ?? '';
     // Hashing large files is slow, so defer it until the step is planned.
     const packaged = debs.map(({ local, upload }) => ({
@@ -81,7 +89,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
       upload,
     }));
     const { succeeded, unfinished } = parseCommandRecord(recorded);
-    const commands = prepareCommands(run, files, succeeded, lacksSystemd);
+    const commands = prepareCommands(run, files, succeeded, site);
     const desired = [
       ...packaged.map(({ line }) => line),
       ...copies.map(({ digest, to }) => renderSetupRecordLine(digest(), to)),
@@ -96,6 +104,8 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
       planSetupCopies(host, copies, commands, recorded),
     ]);
     const newCommands = commands.filter(({ id }) => copying.pending.has(id));
+    if (leftoverWait)
+      return [leftoverWait, ...newCommands.filter(({ id }) => id !== unfinished?.id).map(({ change }) => change)];
     if (newCommands.length > 0) await assertCommandsMayRun(readers, { attempt: unfinished, commands, guests });
     const record = createRecordWriter(found);
     const changes = [
@@ -119,6 +129,16 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
       await Promise.all(files.map((entry) => assertInterpreter(host, entry)));
     return changes;
   });
+}
+
+/** Reads the record, and looks for its unfinished command among the guest's processes. */
+async function readRecord(site: CommandSite) {
+  const guest = site.readers.host;
+  const found = await guest.readFile(recordPath);
+  if (parseCommandRecord(decodeText(found) ?? '').unfinished?.outcome !== 'unknown') return { found };
+  const leftoverWait = await planLeftoverWait(site);
+  // The command may have ended in between.
+  return { found: await guest.readFile(recordPath), leftoverWait };
 }
 
 /** Returns a function that plans successive versions of the setup record, skipping those that change nothing. */
@@ -158,7 +178,7 @@ function assertCommandsMayRun(readers: HostReaders, earlier: Omit<EarlierAttempt
   const isEdited = attempt && !commands.some(({ id }) => id === attempt.id);
   return assertEarlierAttemptEnded(readers, {
     ...earlier,
-    key: 'setup.run',
+    key,
     location: { guest: readers.host.name, path: recordPath },
     attempt: isEdited ? { ...attempt, outcome: 'failed' } : attempt,
   });
@@ -166,9 +186,9 @@ function assertCommandsMayRun(readers: HostReaders, earlier: Omit<EarlierAttempt
 
 /** Runs the commands, and notes after each what it did to the copied files. */
 const planCommands = (commands: readonly PreparedCommand[], copies: readonly SetupFileCopy[]): readonly Change[] =>
-  commands.flatMap(({ id, changes }, n) => [
+  commands.flatMap(({ id, change }, n) => [
     ...(n === 0 ? planEditCheckpoint(copies, id) : []),
-    ...changes,
+    change,
     ...planEditCheckpoint(copies, commands[n + 1]?.id),
   ]);
 
@@ -183,23 +203,23 @@ function uniqueCommands(run: GuestSetup['run']): GuestSetup['run'] {
   return [...new Map(run.map((entry) => [getKey(entry), entry])).values()];
 }
 
-/** Returns each command's record line, its changes, and the guest paths of the files that it depends on. */
+/** Returns each command's record line, its change, and the guest paths of the files that it depends on. */
 function prepareCommands(
   run: GuestSetup['run'],
   copied: GuestSetup['files'],
   succeeded: readonly string[],
-  lacksSystemd?: boolean,
+  site?: CommandSite,
 ) {
   return uniqueCommands(run).map(({ text, files }) => {
     const withFiles = [text, ...files.map((local) => renderSetupRecordLine(local.digest(), local.name))].join('\0');
     const id = hash('sha256', withFiles);
     const line = renderSetupRecordLine(id, text.trim().replaceAll(/\s+/g, ' '));
-    const command = { id, text, doneLine: line.trimEnd() };
+    const command = { id, text };
     return {
       ...command,
       line,
       isDone: succeeded.includes(id),
-      changes: planOnceOnlyCommand(recordPath, command, { explain: () => describeWindowsScript(copied), lacksSystemd }),
+      change: planOnceOnlyCommand(recordPath, command, { explain: () => describeWindowsScript(copied), site }),
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
   });

@@ -29,21 +29,16 @@ async function findProcesses(guest: HostReader, file: string, texts: readonly st
   });
 }
 
-const createStillRunningError = (key: string, guest: string, group: string) =>
+/** @param key - the lab.yaml key that the command is from */
+export const createStillRunningError = (key: string, guest: string, group: string): RefusedError =>
   new RefusedError(
     `a ${key} command from an earlier run is still running on ${guest}`,
     `wait for it to finish, or to stop it, run: lab ssh ${guest} -- kill -TERM -${group}`,
   );
 
-/**
- * Checks that no command that lab started on a guest is still running.
- * @param key - the lab.yaml key that the command is from
- * @throws RefusedError
- */
-export async function assertNoLeftoverCommand(guest: HostReader, key: string): Promise<void> {
-  const [found] = await findProcesses(guest, 'cmdline', [setupCommandMarker]);
-  if (found) throw createStillRunningError(key, guest.name, found.group);
-}
+/** Returns the process group of a command that lab started on a guest, if one is still running. */
+export const findLeftoverCommand = async (guest: HostReader): Promise<string | undefined> =>
+  (await findProcesses(guest, 'cmdline', [setupCommandMarker]))[0]?.group;
 
 /**
  * Checks that no command that one of `clients` started on a guest with ssh(1) has outlived its connection. Such a

@@ -1,26 +1,37 @@
 #!/bin/sh
-# Usage: run-once.sh RECORD ID DONE_LINE IF_CANCELLED COMMAND…
+# Usage: run-once.sh RECORD ID COMMAND…
 # Runs a command and appends its start and its result to the file RECORD, so that both are known even if lab is killed
-# in between. See run-once.ts for the lines. IF_CANCELLED is the outcome if a signal ends it: `failed` or `unknown`.
-record=$1 id=$2 done_line=$3 if_cancelled=$4
-shift 4
+# in between. See run-once.ts for the lines. A command that is cut short has no result: it may have done all its work.
+record=$1 id=$2
+shift 2
 
 append() {
   (umask 077 && printf '%s\n' "$1" >> "$record") && sync "$record"
 }
 
+is_shutting_down() (
+. ./is-shutting-down.sh
+)
+
+# With pam_systemd(8), a shutdown begins by signalling every login session, which would kill even a plain `reboot`
+# before it has exited. systemd never stops init.scope.
+init_scope=/sys/fs/cgroup/init.scope/cgroup.procs
+[ ! -w $init_scope ] || echo $$ > $init_scope
+
 # The command gets the same signal. This shell runs the handler once the command has ended.
-is_cancelled=false
-trap 'is_cancelled=true' TERM HUP
+is_signalled=false
+trap 'is_signalled=true' TERM HUP
 
 mkdir -p "${record%/*}" && append "started $id" || exit
 "$@"
 code=$?
-# A script that survives the signal can exit with 0 although one of its commands was killed, so its outcome is unknown.
-if $is_cancelled && { [ $code = 0 ] || [ "$if_cancelled" = unknown ]; }; then exit $code; fi
+# A script that survives the signal can exit with 0 although one of its commands was killed.
+if $is_signalled; then exit $code; fi
 if [ $code = 0 ]; then
-  append "$done_line" || exit
-else
-  append "failed $id"
+  append "$id"
+  exit
 fi
+# sh exits with 128 plus the signal number if its last command was killed. Linux has 64 signals.
+if [ $code -gt 128 ] && [ $code -le 192 ]; then exit $code; fi
+is_shutting_down || append "failed $id"
 exit $code

@@ -1,21 +1,20 @@
 import type { Guest } from '../config/lab.ts';
-import { readSystemdBootState } from '../facts/machine.ts';
-import { type Change, command, type CommandChange } from '../model/change.ts';
-import { LabError, RefusedError, truncateCommand } from '../model/errors.ts';
-import type { Host } from '../model/host.ts';
+import { type Change, command, type CommandChange, type CommandSupervisor, decodeText } from '../model/change.ts';
+import { CommandFailedError, CommandLostError, RefusedError, truncateCommand } from '../model/errors.ts';
 import { sh } from '../model/sh.ts';
 import type { HostReaders } from '../model/step.ts';
-import { pollIgnoringFailures } from '../util/poll.ts';
-import { assertNoLeftoverCommand, assertNoLeftoverSshCommand } from './leftover-commands.ts';
+import { poll } from '../util/poll.ts';
+import { assertNoLeftoverSshCommand, createStillRunningError, findLeftoverCommand } from './leftover-commands.ts';
+import { awaitAnyReboot, type GuestProbes, readBootId, readIfAlive } from './reboots.ts';
 import runOnceScript from './run-once.sh';
-import { userCommandTimeoutMs, userScriptArgv } from './user-script.ts';
+import { buildUserScriptCommand, userCommandTimeoutMs } from './user-script.ts';
 
 /*
  * Runs the commands of `setup.run` and `cluster.bootstrap`, which must not run again once they have succeeded. The
  * guest appends to a record as part of running each one:
  *
  *   started ID    Its outcome is unknown until one of the next two lines follows.
- *   failed ID     It may run again.
+ *   failed ID     It has reported a failure by itself, or the user says so. It may run again.
  *   ID [TEXT]     It has succeeded. Version 2.1 wrote only these lines.
  *   forget ID     Its successes no longer count. Only the user writes this.
  */
@@ -25,8 +24,6 @@ export interface OnceOnlyCommand {
   /** A SHA-256 digest in hex. */
   readonly id: string;
   readonly text: string;
-  /** Its line in the record once it has succeeded, without the newline. Starts with `id`. */
-  readonly doneLine: string;
 }
 
 /** What a record says about the commands. */
@@ -53,7 +50,7 @@ export function parseCommandRecord(text: string): CommandRecord {
 }
 
 /** Returns the lines that the guest appends for a command that succeeds. */
-export const listSuccessLines = ({ id, doneLine }: OnceOnlyCommand): readonly string[] => [`started ${id}`, doneLine];
+export const listSuccessLines = ({ id }: OnceOnlyCommand): readonly string[] => [`started ${id}`, id];
 
 /** Where a record is kept. */
 export interface RecordLocation {
@@ -68,50 +65,84 @@ export const formatAppendCommand = ({ guest, path }: RecordLocation, ...lines: r
 /** Quotes the start of a command for a message. Skips a shebang line, which would not tell two scripts apart. */
 export const quoteCommand = (text: string): string => `\`${truncateCommand(text.trim().replace(/^#!.*\n\s*/, ''))}\``;
 
-/** Stopping ssh(1) does not stop the command on the other guest. */
-const usesSsh = (text: string) => /\bssh\b/.test(text);
-
-const rebootPattern = /(^|[;&|]|systemctl)\s*(reboot|shutdown\s+-r)\b/m;
-const rebootTimeoutMs = 600_000;
-
-/**
- * Moves a command out of the SSH session's cgroup into init.scope, which systemd never stops. With pam_systemd(8), a
- * shutdown sends SIGTERM to every login session, and would kill the command before its result is recorded.
- */
-const leaveLoginSession = sh('f=/sys/fs/cgroup/init.scope/cgroup.procs; [ ! -w $f ] || echo $$ > $f; exec "$@"');
-
-async function awaitReboot(guest: Host, _reportProgress: unknown, signal?: AbortSignal): Promise<void> {
-  // Late in a shutdown, an open connection still works, but systemd no longer reports its state.
-  const hasBooted = async () => (await readSystemdBootState(guest)).done;
-  if (await pollIgnoringFailures(hasBooted, rebootTimeoutMs, signal)) return;
-  signal?.throwIfAborted();
-  throw new LabError(
-    `${guest.name} has not come back from its reboot`,
-    `to watch it boot, run: lab console ${guest.name}`,
-  );
+/** The guest on which a step runs its commands. */
+export interface CommandSite {
+  /** The lab.yaml key. */
+  readonly key: string;
+  readonly readers: HostReaders;
+  readonly probes: GuestProbes;
 }
 
 /** How to run a command from lab.yaml. */
 interface OnceOnlyOptions extends Pick<CommandChange, 'explain' | 'onlyIf'> {
-  /** Set if the guest uses SysV init. lab cannot detect its shutdown, and so does not wait for a reboot. */
-  readonly lacksSystemd?: boolean;
+  /** Undefined if the change is only a prediction. */
+  readonly site?: CommandSite;
 }
 
-/** Returns the changes that run a command and record it in the file `path`. */
+/** Returns the change that runs a command, records it in the file `path`, and waits for any reboot that it causes. */
 export function planOnceOnlyCommand(
   path: string,
-  { id, text, doneLine }: OnceOnlyCommand,
-  { lacksSystemd, ...options }: OnceOnlyOptions = {},
-): readonly Change[] {
-  const mayReboot = rebootPattern.test(text);
-  // A command that is killed by its own reboot may have done all its work.
-  const recorder = sh(runOnceScript, path, id, doneLine, usesSsh(text) || mayReboot ? 'unknown' : 'failed');
-  const run = { why: text.trim(), timeoutMs: userCommandTimeoutMs, isUserCommand: true, ...options } as const;
-  if (lacksSystemd || !mayReboot) return [command(userScriptArgv(text, recorder), run)];
-  return [
-    command(userScriptArgv(text, [...leaveLoginSession, ...recorder]), run),
-    { is: 'act', message: 'wait for the guest to reboot', act: awaitReboot },
-  ];
+  item: OnceOnlyCommand,
+  { site, ...options }: OnceOnlyOptions = {},
+): CommandChange {
+  const { argv, input } = buildUserScriptCommand(item.text, sh(runOnceScript, path, item.id));
+  const supervise = site && createSupervisor(path, item, site);
+  const why = item.text.trim();
+  return command(argv, { input, why, timeoutMs: userCommandTimeoutMs, isUserCommand: true, supervise, ...options });
+}
+
+function createSupervisor(path: string, { id, text }: OnceOnlyCommand, site: CommandSite): CommandSupervisor {
+  const { key, readers, probes } = site;
+  const guest = readers.host;
+  return async (run, reportProgress, signal) => {
+    const bootId = await readBootId(guest);
+    const failure = await run().catch((error: unknown) => {
+      if (!signal?.aborted && (error instanceof CommandFailedError || error instanceof CommandLostError)) return error;
+      throw error;
+    });
+    const cause = `it ran ${quoteCommand(text)} from ${key}`;
+    const hasRebooted = await awaitAnyReboot({ readers, probes, bootId, cause, reportProgress, signal });
+    if (!failure) return;
+    // In the same boot, the command may still be running. The engine stops it.
+    if (failure instanceof CommandLostError && !hasRebooted) throw failure;
+    const lastLine = decodeText(await guest.readFile(path))
+      ?.split('\n')
+      .at(-2);
+    // A shutdown can kill the shells that report the result after the command has succeeded.
+    if (hasRebooted && lastLine === id) return;
+    if (lastLine !== `started ${id}`) throw failure;
+    const hint = formatUnknownOutcomeHint({ guest: guest.name, path }, id);
+    if (!hasRebooted) throw Object.assign(failure, { hint: `lab cannot tell whether it did its work\n${hint}` });
+    throw new RefusedError(
+      `${guest.name} rebooted before ${quoteCommand(text)} from ${key} had succeeded, ` +
+        'so lab cannot tell whether it did its work',
+      hint,
+    );
+  };
+}
+
+const formatUnknownOutcomeHint = (location: RecordLocation, id: string) =>
+  `to run it again, run: ${formatAppendCommand(location, `failed ${id}`)} && lab up\n` +
+  `to mark it as done, run: ${formatAppendCommand(location, id)} && lab up`;
+
+/** Returns the change that waits for an earlier run's command, if one is still running on the step's guest. */
+export async function planLeftoverWait({ key, readers, probes }: CommandSite): Promise<Change | undefined> {
+  const group = await findLeftoverCommand(readers.host);
+  if (group === undefined) return undefined;
+  return {
+    is: 'act',
+    message: `wait for the ${key} command that an earlier run started`,
+    isBarrier: true,
+    async act(guest, reportProgress, signal) {
+      const bootId = await readBootId(guest);
+      const hasEnded = async () => (await readIfAlive(() => findLeftoverCommand(guest))) === undefined;
+      if (!(await poll(hasEnded, { timeoutMs: userCommandTimeoutMs, signal }))) {
+        signal?.throwIfAborted();
+        throw createStillRunningError(key, guest.name, group);
+      }
+      await awaitAnyReboot({ readers, probes, bootId, cause: `it ran ${key}`, reportProgress, signal });
+    },
+  };
 }
 
 /** What `assertEarlierAttemptEnded` examines. */
@@ -126,12 +157,11 @@ export interface EarlierAttempt {
 }
 
 /**
- * Checks that it is safe to start the next command on the step's host.
- * @throws RefusedError if an earlier one is still running on any guest, or if its outcome is unknown
+ * Checks that it is safe to start the next command, given that `planLeftoverWait` has found nothing to wait for.
+ * @throws RefusedError if an earlier one has left something running on any guest, or if its outcome is unknown
  */
 export async function assertEarlierAttemptEnded(readers: HostReaders, earlier: EarlierAttempt): Promise<void> {
   const { key, location, attempt, commands, guests } = earlier;
-  await assertNoLeftoverCommand(readers.host, key);
   if (!attempt) return;
   await Promise.all(guests.map(({ name }) => assertNoLeftoverSshCommand(readers.on(name), key, guests)));
   if (attempt.outcome === 'failed') return;
@@ -139,7 +169,6 @@ export async function assertEarlierAttemptEnded(readers: HostReaders, earlier: E
   throw new RefusedError(
     `${text === undefined ? 'a command that has since been edited' : quoteCommand(text)} from ${key} ` +
       `was interrupted on ${location.guest}, and lab cannot tell whether it did its work`,
-    `to run it again, run: ${formatAppendCommand(location, `failed ${attempt.id}`)} && lab up\n` +
-      `to mark it as done, run: ${formatAppendCommand(location, attempt.id)} && lab up`,
+    formatUnknownOutcomeHint(location, attempt.id),
   );
 }

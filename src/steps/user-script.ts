@@ -2,16 +2,19 @@ import { wrapUserProgramArgv, parseShebangInterpreter } from '../util/user-progr
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import { setupCommandMarker } from './leftover-commands.ts';
-import runAsProgram from './run-as-program.sh';
+import runScript from './run-script.sh';
+
+const endMarker = '#end-of-script';
 
 /**
- * Returns the command that runs a user's script with the interpreter from its shebang line, or with sh.
+ * Returns the command that runs a user's script with the interpreter from its shebang line, or with sh. The script
+ * may contain passwords, so it is the command's input.
  * @param wrapper - a command that runs its remaining arguments
  */
-export function userScriptArgv(text: string, wrapper: readonly string[] = []): Argv {
+export function buildUserScriptCommand(text: string, wrapper: readonly string[] = []): { argv: Argv; input: string } {
   const interpreter = parseShebangInterpreter(text);
-  const argv = interpreter ? sh(runAsProgram, text, interpreter) : ['sh', '-c', text];
-  return wrapUserProgramArgv('env', setupCommandMarker, ...wrapper, ...argv);
+  const runner = sh(runScript, endMarker, ...(interpreter ? [interpreter] : []));
+  return { argv: wrapUserProgramArgv('env', setupCommandMarker, ...wrapper, ...runner), input: text + endMarker };
 }
 
 /** How long a command from lab.yaml may run. */

@@ -62,7 +62,7 @@ filter_stream() {
 }
 
 run_program() {
-  "$@" < /dev/null 3>&- 4>&- 5>&-
+  "$@" 3>&- 4>&- 5>&-
   echo $? >&4
   echo "$end_marker" >&2
   echo "$end_marker"

@@ -9,7 +9,7 @@ import { type CommandChange, command, file } from '../../src/model/change.ts';
 import { CommandFailedError, UnreachableError } from '../../src/model/errors.ts';
 import type { CommandEnding, Host } from '../../src/model/host.ts';
 import type { Step, Task } from '../../src/model/step.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import { createEngineHarness, createFakeStep } from './harness.ts';
 
 /* When the engine runs a command a second time, and what it tells the user. */
@@ -47,7 +47,8 @@ test.each([124, 127, 255])('a user’s script that exits with %i runs once and r
   const shell = new ShellHost('molly', async () => localChannel);
   onTestFinished(() => shell.close());
   // Without `isUserCommand`, to show that no exit code is taken for a lost connection.
-  const change = command(userScriptArgv(`echo ran >> ${log}; echo migration failed >&2; exit ${code}`), { why: 'it' });
+  const { argv, input } = buildUserScriptCommand(`echo ran >> ${log}; echo migration failed >&2; exit ${code}`);
+  const change = command(argv, { input, why: 'it' });
 
   const { failure } = await runInGuest(async () => [change], { run: (...args) => shell.run(...args) });
 

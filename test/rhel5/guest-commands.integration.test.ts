@@ -15,9 +15,10 @@ import waitForPingLossScript from '../../src/experiment/faults/wait-for-ping-los
 import signalScript from '../../src/experiment/faults/signal.sh';
 import { sh } from '../../src/model/sh.ts';
 import { createSetupFileCopy } from '../../src/steps/setup-files.ts';
-import type { CommandChange } from '../../src/model/change.ts';
+import type { CommandOptions } from '../../src/model/host.ts';
+import isShuttingDownScript from '../../src/steps/is-shutting-down.sh';
 import { parseCommandRecord, planOnceOnlyCommand } from '../../src/steps/run-once.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { getCookbookLab } from '../simulator/red-hat/world.ts';
@@ -81,11 +82,16 @@ describe('steps/trees/unpack.sh', () => {
   });
 });
 
-describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
+describe('util/run-user-program.sh and steps/run-script.sh', () => {
+  function runScript(script: string, options?: CommandOptions) {
+    const { argv, input } = buildUserScriptCommand(script);
+    return host.run(argv, { input, ...options });
+  }
+
   test.each(['echo out; echo error >&2; exit 3', '#!/bin/bash\necho out; echo error >&2; exit 3'])(
     'setup.run reports the output and exit code of %j',
     async (script) => {
-      expect(await host.run(userScriptArgv(script))).toMatchObject({ code: 3, stdout: 'out\n', stderr: 'error\n' });
+      expect(await runScript(script)).toMatchObject({ code: 3, stdout: 'out\n', stderr: 'error\n' });
     },
   );
 
@@ -93,7 +99,7 @@ describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
     const seen = join(createTempDirectory(), 'seen');
     const script = `echo working; until [ -e ${seen} ]; do sleep 1; done`;
 
-    const outcome = await host.run(userScriptArgv(script), {
+    const outcome = await runScript(script, {
       onLine: () => writeFileSync(seen, ''),
       timeoutMs: 30_000,
     });
@@ -105,7 +111,7 @@ describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
     const cleaned = join(createTempDirectory(), 'cleaned');
     const script = `trap 'sleep 1; echo out; echo error >&2; touch ${cleaned}; exit 1' TERM; sleep 600 & wait`;
 
-    const outcome = await host.run(userScriptArgv(script), { timeoutMs: 5000 });
+    const outcome = await runScript(script, { timeoutMs: 5000 });
 
     expect(outcome).toMatchObject({ ending: 'timed-out', stdout: 'out\n' });
     expect(existsSync(cleaned)).toBe(true);
@@ -113,7 +119,7 @@ describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
 
   test('the processes that drain a daemon’s output end on SIGTERM, so they do not delay a shutdown', async () => {
     const script = 'setsid sleep 600 & read -r _ _ _ _ _ session _ < /proc/$$/stat; echo $! $session';
-    const { stdout } = await host.run(userScriptArgv(script));
+    const { stdout } = await runScript(script);
     expect(stdout).toMatch(/^\d+ \d+\n$/);
     const [daemon, session] = stdout.split(' ').map(Number) as [number, number];
     const isAlive = async (id: number) =>
@@ -133,9 +139,9 @@ describe('steps/run-once.sh', () => {
     ['exit 3', { succeeded: [], unfinished: { id: 'a'.repeat(64), outcome: 'failed' } }],
   ])('the guest records the result of %j', async (script, expected) => {
     const path = join(createTempDirectory(), 'state/record');
-    const [change] = planOnceOnlyCommand(path, { id: 'a'.repeat(64), doneLine: 'a'.repeat(64), text: script });
+    const { argv, input } = planOnceOnlyCommand(path, { id: 'a'.repeat(64), text: script });
 
-    await host.run((change as CommandChange).argv);
+    await host.run(argv, { input });
 
     expect(parseCommandRecord(readFileSync(path, 'utf8'))).toEqual(expected);
   });
@@ -143,15 +149,32 @@ describe('steps/run-once.sh', () => {
   test('a script that times out does not count as done, even if it goes on to exit with 0', async () => {
     const [path, id] = [join(createTempDirectory(), 'record'), 'a'.repeat(64)];
     const text = '#!/bin/bash\ntrap : TERM; sleep 600; echo survived';
-    const [change] = planOnceOnlyCommand(path, { id, doneLine: id, text });
+    const { argv, input } = planOnceOnlyCommand(path, { id, text });
 
-    const outcome = await host.run((change as CommandChange).argv, { timeoutMs: 5000 });
+    const outcome = await host.run(argv, { input, timeoutMs: 5000 });
 
     expect(outcome).toMatchObject({ ending: 'timed-out', stdout: 'survived\n' });
     expect(parseCommandRecord(readFileSync(path, 'utf8'))).toEqual({
       succeeded: [],
       unfinished: { id, outcome: 'unknown' },
     });
+  });
+});
+
+describe('steps/is-shutting-down.sh', () => {
+  test.each([
+    ['N 3', 1],
+    ['6 3', 1],
+    ['unknown', 1],
+    ['3 6', 0],
+    ['3 0', 0],
+  ])('if runlevel prints %j, exits with %i', async (levels, code) => {
+    const bin = createTempDirectory();
+    writeFileSync(join(bin, 'runlevel'), `#!/bin/sh\necho ${levels}\n`, { mode: 0o755 });
+
+    const outcome = await host.run(sh('PATH=$1:$PATH; shift; "$@"', bin, ...sh(isShuttingDownScript)));
+
+    expect(outcome).toMatchObject({ code });
   });
 });
 

@@ -12,7 +12,7 @@ import { Subreaper } from '../../src/experiment/check/agents/subreaper.ts';
 import { omitProxyVariables } from '../../src/experiment/programs/test-environment.ts';
 import { getErrorMessage } from '../../src/model/errors.ts';
 import type { Argv } from '../../src/model/host.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import { createTempDirectory } from '../cli/process.ts';
 
 /** Whether a program passed, and its captured output. */
@@ -25,13 +25,20 @@ interface Outcome {
  * Runs a command locally with the environment it would have in a guest.
  * ssh gives a guest none of the user's variables.
  */
-export async function runAsInGuest([program, ...args]: Argv): Promise<Outcome> {
+async function runAsInGuest([program, ...args]: Argv, input = ''): Promise<Outcome> {
   const { failed, stdout, stderr } = await execa(program, args, {
+    input,
     reject: false,
     extendEnv: false,
     env: { PATH: process.env.PATH },
   });
   return { passed: !failed, message: `${stdout.slice(-200)}${stderr.slice(-200)}` };
+}
+
+/** Runs a command from `setup.run`. */
+export function runSetupCommand(text: string): Promise<Outcome> {
+  const { argv, input } = buildUserScriptCommand(text);
+  return runAsInGuest(argv, input);
 }
 
 async function runLocally(path: string): Promise<Outcome> {
@@ -63,7 +70,7 @@ export const programRunners: Readonly<Record<string, (path: string) => Promise<O
       .replace('\uFEFF', '')
       .replace(/^/gm, (_, offset: number, source: string) => (source[offset - 1] === '\r' ? '' : '      '));
     const [command] = parseLabWithKeys(path, `setup:\n  run:\n    - |\n${text}`).guests[0]?.setup?.run ?? [];
-    return runAsInGuest(userScriptArgv(command?.text ?? ''));
+    return runSetupCommand(command?.text ?? '');
   },
   health(path) {
     assertGuestProgramsRunnable(parseLabWithKeys(path, 'cluster: { stack: none, health: program, units: [etcd] }'));

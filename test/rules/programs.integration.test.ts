@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
-import { defineProgramTests, failsWith, programRunners, runAsInGuest, runProgramAs } from './program-runners.ts';
+import { defineProgramTests, failsWith, programRunners, runSetupCommand, runProgramAs } from './program-runners.ts';
 
 /* All user programs are started the same way. These tests run guest programs locally. */
 
@@ -16,7 +15,5 @@ describe.each(Object.keys(programRunners))('a program run as %s', (kind) => {
 });
 
 test('setup cuts off an endless line', async () => {
-  expect(await runAsInGuest(userScriptArgv('cat /dev/zero'))).toEqual(
-    failsWith(/killed after printing more than 64 MiB/),
-  );
+  expect(await runSetupCommand('cat /dev/zero')).toEqual(failsWith(/killed after printing more than 64 MiB/));
 });

@@ -6,10 +6,10 @@ import { describe, expect, test } from 'vitest';
 import { assertRunnableProgram, runUserProgram } from '../../src/experiment/programs/run-program.ts';
 import { discoverTests } from '../../src/experiment/test-runner/runs.ts';
 import type { Argv } from '../../src/model/host.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { createLocalGuestFixture } from '../steps/local-guest.ts';
-import { defineProgramTests, programRunners, runAsInGuest } from './program-runners.ts';
+import { defineProgramTests, programRunners, runSetupCommand } from './program-runners.ts';
 
 /* All user programs are started the same way. These tests run guest programs locally. */
 
@@ -31,9 +31,9 @@ test("a report includes a test's first and last lines, even an unterminated one"
 test('output is available while a setup command is still running', async () => {
   const gate = join(createTempDirectory(), 'gate');
   writeFileSync(gate, '');
-  const [program, ...args] = userScriptArgv(`echo waiting >&2; while [ -e ${gate} ]; do sleep 0.1; done`);
+  const { argv, input } = buildUserScriptCommand(`echo waiting >&2; while [ -e ${gate} ]; do sleep 0.1; done`);
 
-  expect(String(await once(execa(program, args).stderr, 'data'))).toBe('waiting\n');
+  expect(String(await once(execa(argv[0], argv.slice(1), { input }).stderr, 'data'))).toBe('waiting\n');
 });
 
 test('a server that setup starts with & keeps running and can print', async () => {
@@ -41,7 +41,7 @@ test('a server that setup starts with & keeps running and can print', async () =
   const server = `until [ -e ${directory}/go ]; do sleep 0.05; done; seq 100000; seq 100000 >&2
     touch ${directory}/done`;
 
-  await runAsInGuest(userScriptArgv(`(set -e; ${server}) &`));
+  await runSetupCommand(`(set -e; ${server}) &`);
 
   writeFileSync(join(directory, 'go'), '');
   await expect.poll(() => readFileSync(join(directory, 'done'), 'utf8'), { timeout: 30_000 }).toBe('');

@@ -15,6 +15,8 @@ import { listChapterSteps, type Step } from '../../src/model/step.ts';
 import { ensureBootstrapped, isBootstrapComplete } from '../../src/steps/bootstrap.ts';
 import { createLocalGuest } from './local-guest.ts';
 
+const probes = { hasBooted: () => Promise.resolve(true), isPoweredOn: () => Promise.resolve(true) };
+
 /** Creates guests whose commands really run, on this machine. */
 function createGuests() {
   const directory = mkdtempSync(join(tmpdir(), 'lab-bootstrap-'));
@@ -28,7 +30,7 @@ function createGuests() {
     isLast = (_: Change) => false,
   ) {
     const lab = parseLab(`guests: [${guests.join()}]`, 'lab.yaml');
-    const changes = await ensureBootstrapped(lab, commands).plan({ host: on(guests[0]), on });
+    const changes = await ensureBootstrapped(lab, commands, probes).plan({ host: on(guests[0]), on });
     for (const change of expandChanges(changes)) {
       await applyChange(change, on(('on' in change && change.on) || guests[0]), () => {});
       if (isLast(change)) break;
@@ -38,8 +40,8 @@ function createGuests() {
   return {
     up,
     on,
-    /** A command that, on its first run, kills the shell that records it, as a power loss would. */
-    killRecorderOnce: `if mkdir ${directory}/killed; then kill -KILL $PPID; fi`,
+    /** A command that, on its first run, is killed together with the shell that records it, as in a power loss. */
+    killRecorderOnce: `if mkdir ${directory}/killed; then kill -KILL 0; fi`,
     /** Returns a command that logs a word. */
     say: (word: string) => `echo ${word} >> ${log}`,
     said: () => (existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n') : []),

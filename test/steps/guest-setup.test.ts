@@ -7,7 +7,7 @@ import { buildRecipeChapters } from '../../recipes/index.ts';
 import { formatChange } from '../../src/formats/change-output.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import type { Change } from '../../src/model/change.ts';
 import { describeChange } from '../../src/model/change.ts';
 import { createRunningLab, getWorldReaders, type TestWorld } from '../simulator/world.ts';
@@ -176,12 +176,13 @@ it.each([
   ['#!/usr/bin/env node\nconsole.log(process.version)', /^v\d/],
   ['[ "$0" = sh ] && echo sh', /^sh$/],
 ])('runs a script with its shebang interpreter: %j', async (text, expectedOutput) => {
-  const [program, ...args] = userScriptArgv(text);
-  expect((await execa(program, args)).stdout).toMatch(expectedOutput);
-  const failing = userScriptArgv(
-    text.replace(/\n.*|^[^#].*/, '\nexit 3').replace(/(node\n)exit 3/, '$1process.exit(3)'),
-  );
-  expect(await execa(failing[0], failing.slice(1), { reject: false })).toMatchObject({ exitCode: 3 });
+  const run = (script: string) => {
+    const { argv, input } = buildUserScriptCommand(script);
+    return execa(argv[0], argv.slice(1), { input, reject: false });
+  };
+  expect((await run(text)).stdout).toMatch(expectedOutput);
+  const failing = text.replace(/\n.*|^[^#].*/, '\nexit 3').replace(/(node\n)exit 3/, '$1process.exit(3)');
+  expect(await run(failing)).toMatchObject({ exitCode: 3 });
 });
 
 const renderSetupYaml = (name: string) =>

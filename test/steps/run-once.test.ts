@@ -1,102 +1,120 @@
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { applyChange } from '../../src/engine/apply.ts';
-import { expandChanges } from '../../src/engine/expand.ts';
 import { killProcessGroup } from '../../src/hosts/programs.ts';
-import { type CommandChange, describeChange } from '../../src/model/change.ts';
-import type { Host } from '../../src/model/host.ts';
-import { sh } from '../../src/model/sh.ts';
-import runOnceScript from '../../src/steps/run-once.sh';
 import { parseCommandRecord, planOnceOnlyCommand, quoteCommand } from '../../src/steps/run-once.ts';
-import { userScriptArgv } from '../../src/steps/user-script.ts';
-import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
-import { createLocalGuest } from './local-guest.ts';
 
 const id = 'a'.repeat(64);
 
 /** Prints from the child process, so that the child exists by the time the test sends its signal. */
 const slowCommand = `sh -c 'echo started; echo started >&2; exec sleep 600'`;
 
+const unknown = { succeeded: [], unfinished: { id, outcome: 'unknown' } };
+const failed = { succeeded: [], unfinished: { id, outcome: 'failed' } };
+
+/**
+ * Starts a script as a once-only command.
+ * @param isShuttingDown - what the init system reports, whichever one this machine has
+ */
+function start(text: string, { isShuttingDown = false, cutInput = (input: string) => input } = {}) {
+  const directory = createTempDirectory();
+  const answers = isShuttingDown
+    ? { systemctl: 'stopping', runlevel: '3 6' }
+    : { systemctl: 'running', runlevel: 'N 3' };
+  for (const [program, answer] of Object.entries(answers))
+    writeFileSync(join(directory, program), `#!/bin/sh\necho ${answer}\n`, { mode: 0o755 });
+  const record = join(directory, 'record');
+  const { argv, input = '' } = planOnceOnlyCommand(record, { id, text });
+  const env = { PATH: `${directory}:${process.env.PATH}` };
+  const command = execa(argv[0], argv.slice(1), { input: cutInput(input), env, detached: true, reject: false });
+  const readRecord = async () => {
+    await command;
+    return parseCommandRecord(readFileSync(record, 'utf8'));
+  };
+  return { command, readRecord };
+}
+
 /** Sends SIGTERM to a script's process group during its `slowCommand`, and returns the record. */
-async function cancel(script: string, ifCancelled = 'failed') {
-  const record = join(createTempDirectory(), 'record');
-  const [shell, ...args] = userScriptArgv(script, sh(runOnceScript, record, id, id, ifCancelled));
-  const command = execa(shell, args, { detached: true, reject: false });
+async function cancel(script: string) {
+  const { command, readRecord } = start(script);
   await Promise.all([once(command.stdout, 'data'), once(command.stderr, 'data')]);
   killProcessGroup(command.pid);
-  await command;
-  return parseCommandRecord(readFileSync(record, 'utf8'));
+  return readRecord();
 }
 
 describe.for([
   { kind: 'a command', shebang: '' },
   { kind: 'a script with a shebang line', shebang: '#!/bin/bash\n' },
-])('$kind that is cancelled', ({ shebang }) => {
-  test.each(['failed', 'unknown'])(
-    'is recorded as %s, although the signal also reaches the filters of its output',
-    async (outcome) => {
-      // The handler outlasts a filter that dies. run-once.sh then prints "Terminated".
-      const script = `trap 'sleep 0.5; trap - TERM; kill $$' TERM; ${slowCommand}`;
-
-      expect(await cancel(shebang + script, outcome)).toEqual({ succeeded: [], unfinished: { id, outcome } });
-    },
-  );
-
-  test.each([':', 'echo cleaning up', 'exit 0'])(
-    'has an unknown outcome if it exits with 0 after the SIGTERM handler %j',
+])('$kind', ({ shebang }) => {
+  test.each([':', 'echo cleaning up', 'exit 0', 'exit 1', 'trap - TERM; kill $$'])(
+    'has an unknown outcome if it is cancelled and has the SIGTERM handler %j',
     async (handler) => {
-      const record = await cancel(`${shebang}trap '${handler}' TERM; ${slowCommand}; true`);
-
-      expect(record).toEqual({ succeeded: [], unfinished: { id, outcome: 'unknown' } });
+      expect(await cancel(`${shebang}trap '${handler}' TERM; ${slowCommand}; true`)).toEqual(unknown);
     },
   );
+
+  test.each(['kill -KILL $$', 'kill -TERM $$', 'kill -HUP 0; sleep 600', `sh -c 'kill -KILL $$'`])(
+    'has an unknown outcome if it is killed by %j',
+    async (script) => {
+      expect(await start(shebang + script).readRecord()).toEqual(unknown);
+    },
+  );
+
+  test.each(['exit 1', 'echo reboot; exit 1', 'ssh() { return 255; }; ssh a2'])('%j is a failure', async (script) => {
+    expect(await start(shebang + script).readRecord()).toEqual(failed);
+  });
+
+  test('has an unknown outcome if it fails during a shutdown', async () => {
+    expect(await start(`${shebang}exit 1`, { isShuttingDown: true }).readRecord()).toEqual(unknown);
+  });
+
+  test('is done if it succeeds during a shutdown, as a plain reboot does', async () => {
+    expect(await start(`${shebang}true`, { isShuttingDown: true }).readRecord()).toEqual({ succeeded: [id] });
+  });
+
+  test('is in no process’s arguments or environment', async () => {
+    const secret = randomUUID();
+    // The brackets keep grep from finding itself.
+    const pattern = `[${secret.charAt(0)}]${secret.slice(1)}`;
+    const search = `grep -ls '${pattern}' /proc/[0-9]*/cmdline /proc/[0-9]*/environ`;
+
+    const { stdout } = await start(`${shebang}password=${secret}; ${search}; echo searched`).command;
+
+    expect(stdout).toBe('searched');
+  });
+
+  test('reads /dev/null, not its own text', async () => {
+    const { stdout } = await start(`${shebang}cat\n[ /dev/stdin -ef /dev/null ] && echo "$#" arguments\n`).command;
+
+    expect(stdout).toBe('0 arguments');
+  });
+
+  test('arrives as typed, however long it is', async () => {
+    const text = `%s \\n $HOME 'é" #end-of-script\n\n${'x'.repeat(200_000)}`;
+
+    expect((await start(`${shebang}cat <<'EOF'\n${text}\nEOF\n`).command).stdout).toBe(text);
+  });
+
+  test('does not run if only part of it arrives', async () => {
+    const { command, readRecord } = start(`${shebang}echo /srv/old`, {
+      cutInput: (input) => input.replace(/old.*/, ''),
+    });
+
+    expect(await command).toMatchObject({ exitCode: 1, stdout: '', stderr: 'the script arrived incomplete' });
+    expect(await readRecord()).toEqual(failed);
+  });
 });
 
-describe('a command that reboots', () => {
-  const reboot = { id, text: 'reboot', doneLine: id };
-
-  test.each(['running', 'degraded'])('is followed by a wait until systemd reports %s', async (booted) => {
-    // Observed on Debian 12: late in a shutdown, `systemctl is-system-running` prints "unknown", then nothing.
-    const states = ['stopping', 'unknown', '', 'starting', booted];
-    const guest: Host = {
-      ...createLocalGuest(createTempDirectory()),
-      read: (argv) => Promise.resolve({ argv, code: 1, stdout: `${states.shift()}\n`, stderr: '' }),
-    };
-    const [, wait] = expandChanges(planOnceOnlyCommand('/record', reboot));
-
-    await applyChange(assertDefined(wait, 'the wait'), guest, () => {});
-
-    expect(states).toEqual([]);
-  });
-
-  test('is no longer waited for after Ctrl-C', async () => {
-    const [, wait] = expandChanges(planOnceOnlyCommand('/record', reboot));
-    const signal = AbortSignal.abort(new Error('interrupted'));
-
-    const waiting = applyChange(assertDefined(wait, 'the wait'), {} as Host, () => {}, { signal });
-
-    await expect(waiting).rejects.toThrow('interrupted');
-  });
-
-  test('has an unknown outcome if the shutdown kills it, so it does not reboot again unasked', async () => {
-    const record = join(createTempDirectory(), 'record');
-    const text = 'kill -TERM 0; sleep 600 # || reboot';
-    // `lacksSystemd` keeps the command from moving itself into this machine's init.scope.
-    const [change] = planOnceOnlyCommand(record, { ...reboot, text }, { lacksSystemd: true });
-    const [shell, ...args] = (change as CommandChange).argv;
-
-    await execa(shell, args, { detached: true, reject: false });
-
-    expect(parseCommandRecord(readFileSync(record, 'utf8')).unfinished).toEqual({ id, outcome: 'unknown' });
-  });
-
-  test('does not wait for systemd on a guest that has init scripts', () => {
-    expect(planOnceOnlyCommand('/record', reboot, { lacksSystemd: true }).map(describeChange)).toEqual(['reboot']);
-  });
+test.each([
+  [`started ${id}\n${id}  init-db; reboot\n`, { succeeded: [id] }],
+  [`started ${id}\nfailed ${id}\n`, failed],
+  [`started ${id}\n`, unknown],
+])('the record %j from version 2.2 keeps its meaning', (text, expected) => {
+  expect(parseCommandRecord(text)).toEqual(expected);
 });
 
 test('a message identifies a script by its first line after the shebang', () => {

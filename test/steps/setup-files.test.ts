@@ -35,7 +35,7 @@ describe('a script in Windows format', () => {
   test.each([
     ['{from: app/i.sh, to: /app/i.sh}', '#!/bin/sh\r\necho hi\r\n', 'has Windows line endings (CRLF)'],
     ['{from: app, to: /app}', '#!/bin/sh\r\necho hi\r\n', 'has Windows line endings (CRLF)'],
-    ['{from: app, to: /app}', 'exit 0\r\n', 'has Windows line endings (CRLF)'],
+    ['{from: app, to: /app}', 'true\r\n', 'has Windows line endings (CRLF)'],
     ['{from: app, to: /app}', '\uFEFF#!/bin/sh\nfalse\n', 'starts with a byte order mark'],
   ])('is named in the plan and when a command fails: %s with %j', async (entry, script, problem) => {
     const { write, plan, up, setYaml, path } = createLocalGuestFixture('');

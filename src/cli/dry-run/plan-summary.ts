@@ -33,7 +33,7 @@ type Effect = readonly [Kind, string];
  * Classifies a change's effects on a host. Commands default to `unknown` so that the summary never overpromises.
  */
 function listHostEffects(change: DisplayedChange): readonly Effect[] {
-  if (change.is === 'wait') return [];
+  if (change.is === 'wait' || (change.is === 'act' && change.isBarrier)) return [];
   const toEffects = (kind: Kind, subjects: readonly string[]) => subjects.map((subject) => [kind, subject] as const);
   if (change.destroys !== undefined) return [['destroyed', change.destroys.replace(/:?\n[^]*/, '')]];
   if (change.partOf) return [['new', change.partOf.path + (change.partOf.isDirectory ? '/' : '')]];

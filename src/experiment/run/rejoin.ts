@@ -1,5 +1,5 @@
 import { sh } from '../../model/sh.ts';
-import { userCommandTimeoutMs, userScriptArgv } from '../../steps/user-script.ts';
+import { buildUserScriptCommand, userCommandTimeoutMs } from '../../steps/user-script.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { assertExited, assertSucceeded, runOrThrow } from '../../util/run-or-throw.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
@@ -18,7 +18,8 @@ export async function rejoinFormerPrimaries(
 ): Promise<void> {
   for (const guest of new Set(primaries.map((primary) => primary.guest)))
     for (const text of lab.cluster.rejoin ?? []) {
-      const outcome = await hosts.host(guest).run(userScriptArgv(text), { timeoutMs: userCommandTimeoutMs });
+      const { argv, input } = buildUserScriptCommand(text);
+      const outcome = await hosts.host(guest).run(argv, { input, timeoutMs: userCommandTimeoutMs });
       assertSucceeded(guest, assertExited(guest, outcome, 'cluster.rejoin'), 'cluster.rejoin');
     }
   const cleanUp = assertDefined(getClusterTestAdapter(lab).administration?.cleanUp, 'Pacemaker');

@@ -98,7 +98,7 @@ const programsBySource: Readonly<Record<string, Readonly<Record<string, string |
   },
   'Perl 5.8.8': { perl: { options: '-e', runsCommand: true } },
   'procps 3.2.7': { pgrep: '-d -x', pkill: '-KILL -STOP -x', ps: '-o -p' },
-  'psmisc 22.2 and SysVinit 2.86': { killall: '', pidof: '' },
+  'psmisc 22.2 and SysVinit 2.86': { killall: '', pidof: '', runlevel: '' },
   'rpm 4.4.2': { rpm: '-q' },
   'sed 4.1.5': { sed: '-e -i -n -u' },
   'tar 1.15.1': {
@@ -162,8 +162,9 @@ export const allowedScripts: readonly string[] = [
   'hosts/supervisor.sh',
   'hosts/write-file.sh',
   'steps/copy-into-image.sh',
-  'steps/run-as-program.sh',
+  'steps/is-shutting-down.sh',
   'steps/run-once.sh',
+  'steps/run-script.sh',
   'steps/trees/unpack.sh',
   'util/run-user-program.sh',
 ];

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { hasExited } from '../../../src/hosts/programs.ts';
 import type { Status } from '../../../src/index.ts';
 import { createProject } from '../project.ts';
@@ -44,12 +44,13 @@ const slowCommand = `echo start >> /shared/log; ${waitForGate}; echo end >> /sha
 test.for([
   { key: 'cluster.bootstrap', config: { cluster: { bootstrap: [slowCommand] } } },
   { key: 'setup.run', config: { guests: { a1: { setup: { run: [slowCommand] } }, a2: {} } } },
-])('a command in $key that outlives a killed lab does not run again', async ({ config }) => {
+])('a command in $key that outlives a killed lab is waited for, and does not run again', async ({ config, key }) => {
   const { lab, inGuest, readLog, startUp } = createLab();
   const { running } = await startUp(config);
   running.kill('SIGKILL');
   await running;
-  await inGuest('a2', 'sleep 1; touch /shared/gate');
+  expect(await lab('up', '--dry-run')).toContain(`wait for the ${key} command that an earlier run started`);
+  await inGuest('a2', 'touch /shared/gate');
 
   await lab('up');
 
@@ -138,19 +139,81 @@ test('renaming all nodes does not run the bootstrap over the shared data', async
   expect(await project.readLog('db1')).toBe('empty\nprecious');
 });
 
-test('lab up waits for a reboot in setup.run, and then continues', async () => {
-  const { lab, writeLab, readLog } = createLab();
-  writeLab({});
-  await lab('up');
-  const run = [
-    'touch /run/first-boot; echo before >> /shared/log; reboot',
-    'ls /run/first-boot || echo after >> /shared/log',
-  ];
-  writeLab({ setup: { run } });
+describe('in one lab', () => {
+  const project = createProject();
+  const readLog = () => project.inGuest('a1', 'cat /root/log');
+  const readBootId = () => project.inGuest('a1', 'cat /proc/sys/kernel/random/boot_id');
+  const writeCommands = (...run: readonly string[]) => {
+    const setup = { packages: ['sudo'], files: [{ from: 'restart', to: '/usr/local/bin/restart' }], run };
+    const config = { name: 'once', hypervisor: 'container', guests: { a1: { setup } }, cluster: { stack: 'none' } };
+    project.write('lab.yaml', JSON.stringify(config));
+  };
+  /** Sets up `init-db; TEXT`, and then a command that logs whether it runs in a later boot. */
+  async function prepare(text: string) {
+    await project.inGuest('a1', ': > /root/log; touch /run/old-boot');
+    const next = `ls /run/old-boot && echo same boot >> /root/log || echo new boot >> /root/log # ${text}`;
+    writeCommands(`echo init-db >> /root/log; ${text}`, next);
+  }
+  beforeAll(async () => {
+    project.write('restart', '#!/bin/sh\nexec /sbin/reboot\n', 0o755);
+    writeCommands();
+    await project.lab('up');
+  }, 1_800_000);
+  afterAll(() => project.lab('destroy', '--yes'));
 
-  await lab('up');
+  test.for([
+    'reboot',
+    '/sbin/reboot',
+    'sudo reboot',
+    'systemctl reboot',
+    'shutdown -r now',
+    'restart',
+    'if [ -e /run/old-boot ]; then reboot; fi',
+  ])('lab up waits for the reboot in `%s`, and continues without a question', async (text) => {
+    const bootId = await readBootId();
+    await prepare(text);
 
-  expect(await readLog()).toBe('before\nafter\nbefore\nafter');
+    await project.lab('up');
+
+    expect(await readLog()).toBe('init-db\nnew boot');
+    expect(await readBootId()).not.toBe(bootId);
+  });
+
+  test.for(['if [ -e /run/reboot-required ]; then reboot; fi', 'echo "; reboot"'])(
+    'lab up does not wait for a reboot after `%s`',
+    async (text) => {
+      await prepare(text);
+
+      await project.lab('up');
+
+      expect(await readLog()).toBe('init-db\nsame boot');
+    },
+  );
+
+  test.for([
+    ['sudo reboot; sleep 600', 'new boot'],
+    ['/sbin/reboot; false', 'new boot'],
+    ['reboot -f', 'new boot'],
+    ['kill -KILL $$', 'same boot'],
+  ] as const)('`%s` is cut short, and does not run again unasked', async ([text, next]) => {
+    await prepare(text);
+
+    const [first, second] = [await project.start('up'), await project.start('up')];
+
+    expect([first.exitCode, second.exitCode], first.all).toEqual([1, 1]);
+    expect(second.all).toContain('lab cannot tell whether it did its work');
+    expect(await followHint(project, first.all, 'to mark it as done')).toMatchObject({ exitCode: 0 });
+    expect(await readLog()).toBe(`init-db\n${next}`);
+  });
+
+  test('after a power-off, lab up stops, and the next one continues', async () => {
+    await prepare('poweroff');
+
+    const { all } = await project.start('up');
+
+    expect(await followHint(project, all, 'to boot it and continue')).toMatchObject({ exitCode: 0 });
+    expect(await readLog()).toBe('init-db\nnew boot');
+  });
 });
 
 test('a command in setup.run outlives the login session that its own reboot ends', async () => {

@@ -39,6 +39,6 @@ done
 # The traps keep LAB_LINE up to date, and the wrapper logs it with each command.
 export LAB_LINE=0 LAB_QUERY_LINES="$query_lines" BASH_ENV="$work/traps" PATH="$work/bin:$PATH"
 code=0
-"$@" "$work/commands" >&2 || code=$?
+"$@" "$work/commands" < /dev/null >&2 || code=$?
 cat "$work/log" "$CIB_file"
 exit $code
