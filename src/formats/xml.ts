@@ -15,23 +15,19 @@ const ENTITIES: Readonly<Record<string, string>> = {
   "'": '&apos;',
 };
 
+/** The characters that XML 1.0 cannot represent, even as a reference (section 2.2). */
+const forbiddenCharacter = /[^\t\n\r\x20-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/u;
+
 /**
- * Escapes text for XML.
- * @throws InvalidInputError for characters that XML does not allow, and for tabs and line breaks, which no value
- *   written by lab contains
+ * Escapes text for XML. Tabs and line breaks become references, because a parser turns them into spaces in an
+ * attribute, and text would be indented along with its element.
+ * @throws InvalidInputError for characters that XML does not allow
  */
 export function escapeXml(text: string): string {
-  if (/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/u.test(text))
+  if (forbiddenCharacter.test(text))
     throw invalidInput('XML', `${JSON.stringify(text)} contains a character that is not allowed in XML`);
-  return text.replace(/[&<>"']/g, (char) => ENTITIES[char] as string);
+  return text.replace(/[&<>"'\t\n\r]/g, (char) => ENTITIES[char] ?? `&#${char.charCodeAt(0)};`);
 }
-
-/** Encodes tabs and line breaks, so that the text is not indented along with its element. */
-const escapeXmlContent = (text: string) =>
-  text
-    .replace(/[^\t\n]+/g, escapeXml)
-    .replaceAll('\t', '&#9;')
-    .replaceAll('\n', '&#10;');
 
 /** Removes one level of XML escaping. Anything that is not a valid reference is left as is. */
 export const unescapeXml = (text: string): string =>
@@ -53,7 +49,7 @@ export function renderXmlElement(
 ): string {
   const defined = Object.entries(attributes).filter(([, value]) => value !== undefined);
   const start = [name, ...defined.map(([key, value]) => `${key}="${escapeXml(String(value))}"`)].join(' ');
-  if (typeof content === 'string') return `<${start}>${escapeXmlContent(content)}</${name}>`;
+  if (typeof content === 'string') return `<${start}>${escapeXml(content)}</${name}>`;
   const childTexts = content.filter((child) => child !== undefined);
   if (childTexts.length === 0) return `<${start}/>`;
   const lines = childTexts.join('\n').split('\n');

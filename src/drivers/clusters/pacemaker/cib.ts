@@ -11,6 +11,7 @@ import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
 import { matchNvpairsByName } from './match-nvpairs.ts';
+import { findAlteredAttributes } from './stored-values.ts';
 
 const bootstrapSetId = 'cib-bootstrap-options';
 
@@ -156,11 +157,15 @@ function mergeInto(
   const desiredByKey = indexByKey(desiredRoot);
   const defaultsByKey = indexByKey(parseConfiguration(defaults));
   const sources = matchNvpairsByName(listSelfAndDescendants(cluster), listSelfAndDescendants(desiredRoot));
-  const isElsewhere = (item: Element) => !currentByKey.has(getKey(item)) && [...sources.values()].includes(item);
+  const matched = new Set(sources.values());
+  const isElsewhere = (item: Element) => !currentByKey.has(getKey(item)) && matched.has(item);
   const isRemoved = (key = '') => lastKeys.has(key) && !desiredByKey.has(key);
   const render = (item: Element): string | undefined => {
     const source = sources.get(item) ?? (isRemoved(getKey(item)) ? defaultsByKey.get(getKey(item)) : undefined);
-    if (source) return renderXmlElement(item.name, { ...item.attributes, value: source.attributes.value });
+    if (source) {
+      const value = findAlteredAttributes(source, item).value ?? source.attributes.value;
+      return renderXmlElement(item.name, { ...item.attributes, value });
+    }
     const found = currentByKey.get(getKey(item));
     const desiredElement = desiredByKey.get(getKey(item));
     // Pair order is irrelevant. Leave pairs in place, because lab and the user may both write to the same set.
@@ -186,11 +191,8 @@ function mergeInto(
       /^(group|clone|master)$/.test(item.name) || [getKey(item), rsc, other, first, then].some(isRemoved);
     const isNeeded = content.some((childXml) => /^<(primitive|group|nvpair)/.test(childXml ?? ''));
     if (!desiredElement && isObsolete && !isNeeded) return undefined;
-    return renderXmlElement(
-      item.name,
-      { ...(desiredElement ?? item).attributes, ...(item.name === 'node' && found?.attributes) },
-      content,
-    );
+    const unchanged = item.name === 'node' ? found?.attributes : findAlteredAttributes(desiredElement ?? item, found);
+    return renderXmlElement(item.name, { ...(desiredElement ?? item).attributes, ...unchanged }, content);
   };
   return render(cluster) ?? '';
 }
@@ -207,8 +209,8 @@ export function findMissingCibLines(currentXml: string, desired: string): readon
   const found = parseCibConfiguration(currentXml);
   const lines = (xml: string) => xml.split('\n').map((line) => line.trim());
   // With nothing to merge, `mergeInto` only normalises the formatting.
-  const currentLines = lines(mergeInto(found));
-  return lines(mergeInto(found, desired)).filter((line) => !currentLines.includes(line));
+  const currentLines = new Set(lines(mergeInto(found)));
+  return lines(mergeInto(found, desired)).filter((line) => !currentLines.has(line));
 }
 
 /**
@@ -313,8 +315,8 @@ export function planCibUpdate(
   };
   const why = `cibadmin --replace -o configuration --xml-file ${path}  (${name})`;
   if (before === after) return [];
-  const kept = listResourceIds(parseCibConfiguration(after));
-  const resources = { removed: listResourceIds(found).filter((id) => !kept.includes(id)) };
+  const kept = new Set(listResourceIds(parseCibConfiguration(after)));
+  const resources = { removed: listResourceIds(found).filter((id) => !kept.has(id)) };
   return [written, command(['sh', '-c', script, path], { why, resources, leavesNoProcess: true })];
 }
 

@@ -25,7 +25,8 @@ import { rejoinAdvice } from './resource-problems.ts';
 import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from './fenced-guests.ts';
 import { createResourceDiagnoser } from './failed-starts.ts';
 import { describeUnverifiedResult } from './resource-file-source.ts';
-import { getResourceFileName } from './user-configuration.ts';
+import { describeAlteredValues } from './stored-values.ts';
+import { getResourceFileName, parseUserConfiguration } from './user-configuration.ts';
 import { readConfigDifferences } from './differences.ts';
 import { getResourceFileText, usesManagedFencing } from './resource-file-scan.ts';
 import type { ResourceFileContext } from './resource-file-context.ts';
@@ -229,8 +230,10 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     // The earlier state counts too, because a promotion may have begun after the cluster was found idle.
     const awaited = [...live.state.awaitingPromotion, ...state.awaitingPromotion].find(mayBeInFile);
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
+    const desired = loaded ? listSelfAndDescendants(parseUserConfiguration(loaded.configuration, 'the CIB')) : [];
     const notes = [
       ...(loaded ? [...describeSkippedCommands(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
+      ...describeAlteredValues(desired, configured),
       ...file.restarts.values(),
       ...(await readFencingMistakes(file, { ...readers, host: guest })),
     ];
