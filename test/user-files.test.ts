@@ -2,8 +2,7 @@ import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { decodeUserText, readUserStream, readUserText, sizeLimitsMiB } from '../src/util/user-files.ts';
-import type { UserFileKind } from '../src/util/user-files.ts';
+import { decodeUserText, readUserStream, readUserText } from '../src/util/user-files.ts';
 import { createTempDirectory } from './cli/process.ts';
 
 const text = 'name: a\r\nhost: café 😀\n';
@@ -30,14 +29,19 @@ test.each([
   );
 });
 
-test.each(Object.entries(sizeLimitsMiB) as [UserFileKind, number][])('%s may have up to %d MiB', (kind, limit) => {
+test.each([
+  ['lab.yaml', '256 KiB', 256 * 1024],
+  ['a domain file', '1 MiB', 1024 ** 2],
+  ['a resource file', '4 MiB', 4 * 1024 ** 2],
+  ['cluster.conf', '1 MiB', 1024 ** 2],
+] as const)('%s may have up to %s', (kind, shown, limit) => {
   const path = join(createTempDirectory(), 'file');
-  writeFileSync(path, 'a'.repeat(limit * 1024 ** 2));
-  expect(readUserText(path, kind)).toHaveLength(limit * 1024 ** 2);
+  writeFileSync(path, 'a'.repeat(limit));
+  expect(readUserText(path, kind)).toHaveLength(limit);
   // The second size is more than readFileSync can read.
-  for (const size of [limit * 1024 ** 2 + 1, 3 * 1024 ** 3]) {
+  for (const size of [limit + 1, 3 * 1024 ** 3]) {
     truncateSync(path, size);
-    expect(() => readUserText(path, kind)).toThrow(`${path}: is larger than ${limit} MiB, the limit for ${kind}`);
+    expect(() => readUserText(path, kind)).toThrow(`${path}: is larger than ${shown}, the limit for ${kind}`);
   }
 });
 
@@ -51,6 +55,6 @@ test('an endless stream is refused', async () => {
     for (;;) yield Buffer.alloc(65536, 'a');
   }
   await expect(readUserStream(() => Readable.from(repeat()), 'stdin', 'lab.yaml')).rejects.toThrow(
-    'stdin: is larger than 1 MiB',
+    'stdin: is larger than 256 KiB',
   );
 });

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
-import { type Document, parseDocument } from 'yaml';
+import type { Document } from 'yaml';
 import type * as z from 'zod';
-import { type ConfigPatch, isMapping } from '../config/config-patch.ts';
+import { type ConfigPatch, isMapping, parseForEditing } from '../config/config-patch.ts';
 import type { Lab } from '../config/lab.ts';
 import { kernelArgumentSchema, pathOrUrlSchema } from '../config/schema/values.ts';
 import { buildKickstartInstall, buildLanPatch, type MissingSettingsError } from '../context/missing-settings.ts';
@@ -63,7 +63,7 @@ export async function promptForMissingSettings(error: MissingSettingsError): Pro
     throw error;
   const install = needsInstallMethod ? await promptForInstallMethod(lab) : undefined;
   readProgressLine.hide(false);
-  const document = parseDocument(lab.source);
+  const document = parseForEditing(lab.source);
   try {
     if (session.cookbook) document.set('host', session.host);
     if (lanSubnet !== undefined) applyPatch(document, buildLanPatch(lab, lanSubnet));

@@ -41,6 +41,21 @@ export function numberToIpv4(number: number): string {
   return [24, 16, 8, 0].map((shift) => (number >>> shift) & 255).join('.');
 }
 
+/** The purpose of ipaddr.js's special ranges (RFC 6890). */
+const rangePurposes: Readonly<Record<string, string>> = {
+  loopback: 'loopback addresses',
+  linkLocal: 'link-local addresses',
+  multicast: 'multicast',
+};
+
+/** Says what an address's range is reserved for. Undefined if guests can use it, or if it is not an address. */
+export function describeReservedRange(address: string): string | undefined {
+  if (!isIpv4Address(address)) return undefined;
+  const range = ipaddr.IPv4.parse(address).range();
+  if (['private', 'unicast', 'carrierGradeNat'].includes(range)) return undefined;
+  return rangePurposes[range] ?? 'documentation, benchmarks or another special purpose (RFC 6890)';
+}
+
 /**
  * Parses CIDR notation. Returns undefined if the prefix length is outside 8 to 30, or if the address cannot be
  * assigned to a NIC (loopback or multicast, for example).
@@ -50,7 +65,7 @@ export function parseSubnet(text: string): Subnet | undefined {
   const prefix = Number(digits);
   if (!isIpv4Address(address) || !/^\d{1,2}$/.test(digits) || rest.length > 0 || prefix < 8 || prefix > 30)
     return undefined;
-  if (!['private', 'unicast', 'carrierGradeNat'].includes(ipaddr.IPv4.parse(address).range())) return undefined;
+  if (describeReservedRange(address) !== undefined) return undefined;
   const size = 2 ** (32 - prefix);
   const network = ipv4ToNumber(address) - (ipv4ToNumber(address) % size);
   return { network, broadcast: network + size - 1, prefix };

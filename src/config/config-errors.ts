@@ -1,5 +1,6 @@
 import type * as z from 'zod';
 import { InvalidInputError, maxDiagnostics } from '../model/errors.ts';
+import { describeLookalike, describeMissingSpace, quoteValueHint } from './yaml-slips.ts';
 import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
 import { suggestClosestName, joinWithOr, formatKeyPath, quoteForMessage } from './message-format.ts';
 
@@ -33,7 +34,8 @@ export function toInvalidInputError(source: YamlSource, errors: readonly ConfigE
   const diagnostics = errors.slice(0, maxDiagnostics).map((error) => {
     const { path, at = 'value', hint } = error;
     const message = 'message' in error ? describeInvalidSetting(source, error) : describeInvalidValue(source, error);
-    return { place: source.place(path, at), message, hint };
+    const place = source.place(path, at);
+    return { place, message, hint: describeLookalike(source.getLine(place)) ?? hint };
   });
   return new InvalidInputError(diagnostics, errors.length);
 }
@@ -52,6 +54,15 @@ function describeInvalidValue(source: YamlSource, { path, at, found, expected }:
   return prefixWithPath(at === 'key' && !isDefault ? path.slice(0, -1) : path, `found ${value}, expected ${expected}`);
 }
 
+const unquotedCommandMessage = 'YAML reads this command as a mapping, because it contains a colon and a space';
+
+/** Detects `- echo "role: primary"`, which YAML reads as a mapping with the key `echo "role`. */
+function isUnquotedCommand(path: ConfigKeyPath, value: unknown): boolean {
+  if (!/(setup\.run(\.\d+)?|^cluster\.(bootstrap|rejoin)(\.\d+)?)$/.test(path.join('.'))) return false;
+  const [key = '', ...others] = typeof value === 'object' ? Object.keys(value ?? {}) : [];
+  return key.includes(' ') && others.length === 0;
+}
+
 /**
  * Converts Zod issues to config errors. An issue's message describes the expected value (schema/values.ts).
  * @param basePath - the key path in lab.yaml that the issues' paths are relative to
@@ -63,6 +74,7 @@ export function zodIssuesToConfigErrors(
   return issues.flatMap((issue): ConfigError[] => {
     const path = [...basePath, ...(issue.path as ConfigKeyPath)];
     const { message: expected, input } = issue;
+    if (isUnquotedCommand(path, input)) return [{ path, message: unquotedCommandMessage, hint: quoteValueHint }];
     switch (issue.code) {
       case 'unrecognized_keys': {
         // For a mapping, the message lists the valid keys (schema/shapes.ts).
@@ -71,7 +83,7 @@ export function zodIssuesToConfigErrors(
           path: [...path, key],
           at: 'key',
           message: `unknown key; valid keys: ${validKeys.join(', ')}`,
-          hint: suggestClosestName(key, validKeys),
+          hint: describeMissingSpace(key) ?? suggestClosestName(key, validKeys),
         }));
       }
       case 'invalid_key': {

@@ -1,4 +1,4 @@
-import { stringify } from 'yaml';
+import { type Document, parseDocument, stringify, type Tags } from 'yaml';
 import { redactSecrets } from '../util/redact-secrets.ts';
 import type { Lab, Network } from './lab.ts';
 import { parseYamlSource } from './yaml-source.ts';
@@ -41,6 +41,15 @@ export function buildGuestsPatch(
     return [[oldName, undefined] as const, [name, { ...settings, ...values }] as const];
   });
   return { guests: Object.fromEntries(entries) };
+}
+
+/** Parses lab.yaml in order to write it back. Numbers keep their spelling, where `00123` would become `123`. */
+export function parseForEditing(source: string): Document {
+  const keepSpelling = (tag: Tags[number]): Tags[number] =>
+    typeof tag === 'string' || tag.collection || !/:(int|float)$/.test(tag.tag)
+      ? tag
+      : { ...tag, stringify: (scalar) => scalar.source ?? String(scalar.value) };
+  return parseDocument(source, { customTags: (tags) => tags.map(keepSpelling) });
 }
 
 /** Whether a value is a YAML mapping, as opposed to a scalar or a list. */

@@ -29,7 +29,7 @@ export function findRenamedKeys(source: YamlSource): readonly ConfigError[] {
  * @throws InvalidInputError if the text is not valid YAML
  */
 export function migrateStoredLabFile(text: string): string {
-  const lines = text.split('\n');
+  const lines = text.split(/\r(?!\n)|\n/);
   for (const { parent, oldName, newName } of renamedKeys) {
     if (!text.includes(oldName)) continue;
     // Parse again for each key: an earlier rename shifts the columns on its line.

@@ -4,23 +4,30 @@ import { InvalidInputError, LabError, getErrorMessage, getLocationAtOffset, inva
 
 /* The one way to read a file that the user gives lab: check its size, then decode it without replacing anything. */
 
-/** The size limit for each kind of file, in MiB. docs/reference/scale.md lists them. */
-export const sizeLimitsMiB = {
-  'lab.yaml': 1,
-  'a domain file': 1,
-  'a resource file': 4,
+/** The size limit for each kind of file. docs/reference/scale.md lists them. */
+export const sizeLimits = {
+  'lab.yaml': [256, 'KiB'],
+  'a domain file': [1, 'MiB'],
+  'a resource file': [4, 'MiB'],
+  'cluster.conf': [1, 'MiB'],
+  // Such a file is streamed, but a mistaken path to a disk image would take many minutes just to hash.
+  'a copied file': [64, 'GiB'],
 } as const;
 
-export type UserFileKind = keyof typeof sizeLimitsMiB;
+export type UserFileKind = keyof typeof sizeLimits;
 
 /** Creates the error for a file that cannot be read. `reason` follows the file's name: `does not exist`. */
 export type FileErrorFactory = (reason: string) => Error;
 
-const getMaxBytes = (kind: UserFileKind): number => sizeLimitsMiB[kind] * 1024 ** 2;
+function getMaxBytes(kind: UserFileKind): number {
+  const [count, unit] = sizeLimits[kind];
+  return count * { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 }[unit];
+}
 
 /** @throws the result of `createError` if `bytes` exceeds the limit for this kind of file */
 export function assertWithinSizeLimit(bytes: number, kind: UserFileKind, createError: FileErrorFactory): void {
-  if (bytes > getMaxBytes(kind)) throw createError(`is larger than ${sizeLimitsMiB[kind]} MiB, the limit for ${kind}`);
+  if (bytes <= getMaxBytes(kind)) return;
+  throw createError(`is larger than ${sizeLimits[kind].join(' ')}, the limit for ${kind}`);
 }
 
 /** Runs `read` and converts filesystem errors with `createError`. */
@@ -50,7 +57,7 @@ export function statRegularFile(path: string, createError: FileErrorFactory): St
  * Reads a regular file without decoding it.
  * @throws the result of `createError` if the file is missing, unreadable or too large
  */
-export function readUserBytes(path: string, kind: UserFileKind, createError: FileErrorFactory): Buffer {
+function readUserBytes(path: string, kind: UserFileKind, createError: FileErrorFactory): Buffer {
   assertWithinSizeLimit(statRegularFile(path, createError).size, kind, createError);
   // The read has its own bound, because a file can grow, and those in /proc report a size of 0.
   const bytes = translateFsErrors(createError, () => readAtMost(path, getMaxBytes(kind) + 1));
@@ -58,7 +65,8 @@ export function readUserBytes(path: string, kind: UserFileKind, createError: Fil
   return bytes;
 }
 
-function readAtMost(path: string, maxBytes: number): Buffer {
+/** Reads the start of a file. Throws any error from open(2) or read(2). */
+export function readAtMost(path: string, maxBytes: number): Buffer {
   const buffer = Buffer.allocUnsafe(maxBytes);
   const descriptor = openSync(path, 'r');
   try {
@@ -122,11 +130,16 @@ export function decodeUserText(bytes: Uint8Array, file: string, kind: UserFileKi
   } catch {
     // The decoder's error has no position, but a lenient decoder marks the place.
     const marked = new TextDecoder(encoding).decode(bytes);
+    assertNoNul(marked, file);
     throw createNotTextError(marked, marked.indexOf('\uFFFD'), file, `invalid ${encoding.toUpperCase()}`);
   }
+  assertNoNul(text, file);
+  return text;
+}
+
+function assertNoNul(text: string, file: string): void {
   const message = 'found a NUL byte: the file is binary, UTF-32, or UTF-16 without a byte order mark';
   if (text.includes('\0')) throw createNotTextError(text, text.indexOf('\0'), file, message);
-  return text;
 }
 
 const createNotTextError = (text: string, offset: number, file: string, message: string): InvalidInputError =>

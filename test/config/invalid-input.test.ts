@@ -45,7 +45,7 @@ describe('a file that is not a lab config', () => {
       'guests: [',
       'lab.yaml:1:10: invalid YAML: Flow sequence in block collection must be sufficiently indented and end with a ]',
     ],
-    ['guests: *g', 'lab.yaml:1:9: invalid alias: Unresolved alias (the anchor must be set before the alias): g'],
+    ['guests: *g', 'lab.yaml:1:9: invalid alias: the anchor "g" is not defined before this value'],
     ['guests: !!binary aGk=', 'lab.yaml:1:9: invalid YAML: Unresolved tag: tag:yaml.org,2002:binary'],
     [
       'guests: {__proto__: {}, molly: }',
@@ -56,23 +56,18 @@ describe('a file that is not a lab config', () => {
 
   it('is too deeply nested or too long', () => {
     expect(getErrorLines('{'.repeat(30_000))).toEqual(['lab.yaml:1:33: the YAML is nested more than 32 levels deep']);
-    expect(getErrorLines('a'.repeat(32_769))).toEqual([
-      'lab.yaml:1:1: the file is too large (32769 characters; the limit is 32768)',
-    ]);
+    expect(getErrorLines('a'.repeat(300_000))).toEqual(['lab.yaml: is larger than 256 KiB, the limit for lab.yaml']);
   });
   it('expands exponentially through aliases', () => {
     const bomb = Array.from({ length: 9 }, (_, n) => `a${n + 1}: &a${n + 1} [${`*a${n},`.repeat(9)}]`);
     const message = getErrorLines(['a0: &a0 [x]', ...bomb].join('\n'));
     expect(message).toEqual([
-      expect.stringMatching(
-        /^lab\.yaml:\d+:\d+: invalid alias: Excessive alias count indicates a resource exhaustion attack$/,
-      ),
+      expect.stringMatching(/^lab\.yaml:\d+:\d+: invalid alias: the aliases expand to too much data$/),
     ]);
   });
   it('contains itself', () => {
     expect(getErrorLines('guests: &g {a: *g}')).toEqual([
-      'lab.yaml:1:13: guests.a.a: unknown key; ' +
-        'valid keys: memory, vcpus, address, uuid, nodeId, cluster, disk, disks, host, setup, image',
+      'lab.yaml:1:16: invalid alias: the anchor "g" is not defined before this value',
     ]);
   });
 });
@@ -123,7 +118,9 @@ describe('an invalid value', () => {
     ],
     [
       `${guests}name: 42`,
-      ['lab.yaml:2:7: name: found the number 42, expected a name of 1 to 32 letters, digits, underscores or hyphens'],
+      [
+        'lab.yaml:2:7: name: found the number 42, expected a name of 1 to 32 letters, digits, underscores or hyphens, in quotes',
+      ],
     ],
     [
       `${guests}name: "a\\eb"`,
@@ -260,8 +257,8 @@ describe('an invalid value', () => {
     [
       `${guests}network: {subnet: 127.0.0.0/8}`,
       [
-        'lab.yaml:2:19: network.subnet: found "127.0.0.0/8", ' +
-          'expected an IPv4 subnet such as 192.168.77.0/24, with a prefix length from 8 to 30',
+        'lab.yaml:2:19: network.subnet: "127.0.0.0/8" is in a range that is reserved for loopback addresses',
+        '  choose a private subnet, such as 192.168.77.0/24',
       ],
     ],
     [

@@ -30,11 +30,19 @@ export function buildFencingSchema(devices: Readonly<Record<string, string>>) {
           'It is copied to the guests and used instead of the default agent.',
       ),
     options: z
-      .record(z.string(), z.union([z.string(), z.number(), z.literal(true)], { error: 'a string, a number or true' }), {
-        error: 'a mapping of options, such as {power_wait: 5}',
-      })
+      .record(
+        z.string(),
+        z.union([z.string(), z.number(), z.literal(true), z.literal(false).transform(String)], {
+          error: 'a string, a number, true or false',
+        }),
+        {
+          error: 'a mapping of options, such as {power_wait: 5}',
+        },
+      )
       .default({})
-      .describe('Additional options to pass to the fence agent, such as `{power_wait: 5}`.'),
+      .describe(
+        'Additional options to pass to the fence agent, such as `{power_wait: 5}`. Values are passed as typed.',
+      ),
     replace: booleanSchema
       .optional()
       .describe(

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { isIpv4Address, isMulticastAddress, parseSubnet, formatSubnet } from '../addresses.ts';
+import { quoteForMessage } from '../message-format.ts';
+import { describeReservedRange, isIpv4Address, isMulticastAddress, parseSubnet, formatSubnet } from '../addresses.ts';
 import { MiB, parseSize, SIZE_PATTERN, SIZE_EXPECTED_MESSAGE, formatBinarySize } from '../sizes.ts';
 
 /*
@@ -10,8 +11,13 @@ import { MiB, parseSize, SIZE_PATTERN, SIZE_EXPECTED_MESSAGE, formatBinarySize }
 const GiB = 1024 ** 3;
 const TiB = 1024 ** 4;
 
-function patternSchema(pattern: RegExp, expected: string): z.ZodString {
-  return z.string({ error: expected }).regex(pattern, { error: expected, abort: true });
+/** @param mayBeNumeric - false if a later check rejects digits even in quotes */
+function patternSchema(pattern: RegExp, expected: string, mayBeNumeric = true): z.ZodString {
+  // `name: 2027` has all that the message asks for, but YAML reads it as a number.
+  const needsQuotes = (input: unknown) => mayBeNumeric && typeof input === 'number' && pattern.test(String(input));
+  return z
+    .string({ error: ({ input }) => (needsQuotes(input) ? `${expected}, in quotes` : expected) })
+    .regex(pattern, { error: expected, abort: true });
 }
 
 function integerSchema(min: number, max: number, unit = ''): z.ZodInt {
@@ -49,6 +55,7 @@ export const hostnameSchema = patternSchema(
   new RegExp(`^(?=.{1,63}$)${LABEL}(?:\\.${LABEL})*$`),
   'a hostname such as molly or molly.example.com ' +
     '(up to 63 letters, digits, underscores, hyphens or dots, starting and ending with a letter or digit)',
+  false,
 ).refine((name) => !/^[\d.]+$|^[\da-f]{8}(-?[\da-f]{4}){4}[\da-f]{8}$/i.test(name), {
   error: 'a name that virsh, xl and ssh cannot mistake for a number, IP address or UUID',
   abort: true,
@@ -166,17 +173,21 @@ export const localFileSchema = patternSchema(/^[^\p{C}]{1,1000}$/u, 'a path to a
 export const localDirectorySchema = patternSchema(/^[^\p{C}]{1,1000}$/u, 'a path to a local directory');
 
 const MODE_EXPECTED = 'a file mode such as 0644';
-/** Permission bits. YAML parses 0644 as decimal 644, so the digits are reinterpreted as octal. */
+/** Permission bits, in octal, with or without a prefix. yaml-source.ts keeps their spelling. */
 export const fileModeSchema = z
   .union([z.string(), z.number()], { error: MODE_EXPECTED })
   .transform(String)
-  .pipe(patternSchema(/^0?[4-7][0-7]{2}$/, MODE_EXPECTED))
-  .transform((digits) => Number.parseInt(digits, 8));
+  .pipe(patternSchema(/^(0o)?0*[4-7][0-7]{2}$/, MODE_EXPECTED))
+  .transform((digits) => Number.parseInt(digits.slice(-3), 8));
 
+/** A command is passed as one argument, which Linux limits to 128 KiB (MAX_ARG_STRLEN in execve(2)). */
+const MAX_COMMAND_LENGTH = 32_768;
 export const shellCommandSchema = patternSchema(
-  /^[^\0]*\S[^\0]*$/,
+  /^\s*[^\s\0][^\0]*$/,
   'a shell command, such as "systemctl enable --now nginx"',
-);
+).max(MAX_COMMAND_LENGTH, {
+  error: `a command of up to ${MAX_COMMAND_LENGTH} characters; copy a longer script with setup.files`,
+});
 
 /** An argument for the installer's kernel command line (virt-install --extra-args). */
 export const kernelArgumentSchema = patternSchema(/^[!-~]{1,1000}$/, 'printable characters without spaces');
@@ -230,8 +241,15 @@ const SUBNET_EXPECTED = 'an IPv4 subnet such as 192.168.77.0/24, with a prefix l
 export const subnetSchema = z.string({ error: SUBNET_EXPECTED }).transform((input, context) => {
   const parsed = parseSubnet(input);
   if (parsed && formatSubnet(parsed) === input) return parsed;
-  const hint = parsed && `did you mean ${formatSubnet(parsed)}?`;
-  context.addIssue({ code: 'custom', message: SUBNET_EXPECTED, params: { hint } });
+  const reserved = describeReservedRange(input.split('/')[0] ?? '');
+  if (reserved === undefined) {
+    const hint = parsed && `did you mean ${formatSubnet(parsed)}?`;
+    context.addIssue({ code: 'custom', message: SUBNET_EXPECTED, params: { hint } });
+  } else {
+    const message = `${quoteForMessage(input)} is in a range that is reserved for ${reserved}`;
+    const hint = 'choose a private subnet, such as 192.168.77.0/24';
+    context.addIssue({ code: 'custom', message, params: { verbatim: true, hint } });
+  }
   // eslint-disable-next-line @typescript-eslint/no-unsafe-never -- z.NEVER marks a failed transform.
   return z.NEVER;
 });
