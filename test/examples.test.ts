@@ -11,7 +11,7 @@ const files = readdirSync('examples')
 test.each(files)('%s is valid and all files that it refers to exist', (file) => {
   const lab = loadLabConfig({ file });
 
-  expect(() => [buildRecipeChapters(lab), lab.resources?.read()]).not.toThrow();
+  expect(() => [buildRecipeChapters(lab), lab.resources?.text()]).not.toThrow();
   expect([lab.clients?.write, lab.clients?.read].filter((path) => path !== undefined && !existsSync(path))).toEqual([]);
 });
 

@@ -122,7 +122,7 @@ async function awaitHealthyCluster(context: LabContext, timeoutMs: number): Prom
   const { lab, hosts, session } = context;
   const on = (name: string) => hosts.host(name);
   // Reject a missing resource file now. No amount of waiting would help.
-  lab.resources?.read();
+  lab.resources?.text();
   let errors: readonly ClusterError[] = [];
   const findProblem: ProblemFinder = async (view, node) => {
     const problems = await readClusterProblemsOrFailure(lab, { host: on(node), on }, { view, withFenceDaemon: true });

@@ -34,13 +34,19 @@ export function isAddressInLab({ guests, networks, usersHosts, fencing }: LabSco
 export const isInLabSubnet = ({ networks }: Pick<Lab, 'networks'>, address: string): boolean =>
   networks.some(({ subnet }) => isInSubnet(parseSubnet(subnet) as Subnet, address));
 
-/** Rejects addresses in `fencing.options` that would point the lab's fence device at an outside machine. */
-export function validateFenceOptionAddresses(lab: LabScope): readonly ConfigError[] {
-  return Object.entries(lab.fencing.options).flatMap(([name, value]) => {
+/**
+ * Rejects addresses in `fencing.options` that would point the lab's fence device at an outside machine, and values
+ * that the cluster cannot pass on, because an agent reads one `NAME=VALUE` line for each option (FenceAgentAPI).
+ */
+export function validateFenceOptions(lab: LabScope & Pick<Lab, 'cluster'>): readonly ConfigError[] {
+  return Object.entries(lab.fencing.options).flatMap(([name, value]): ConfigError[] => {
+    const path = ['fencing', 'options', name];
+    if (lab.cluster.stack !== 'none' && /[\p{Cc}\p{Cs}\uFFFE\uFFFF]/u.test(name + String(value)))
+      return [{ path, message: 'a fence option cannot contain a line break, a tab or another control character' }];
     const address = findFenceOptionAddress([name, String(value)]);
     if (address === undefined || isAddressInLab(lab, address)) return [];
     const message = `${address} is outside the lab, and a lab is allowed to fence only its own guests`;
     const hint = 'remove this option; the fence device address is set automatically';
-    return [{ path: ['fencing', 'options', name], message, hint }];
+    return [{ path, message, hint }];
   });
 }

@@ -53,7 +53,7 @@ export interface Lab extends Pick<LabSpec, PassThroughKey> {
   /** The local directories that are mounted in every guest. */
   readonly mounts: readonly Mount[];
   /** The `cluster.resources` file, containing either a Pacemaker `<configuration>` or commands. */
-  readonly resources?: Pick<LocalFile, 'path' | 'name' | 'read' | 'mode'>;
+  readonly resources?: ResourceFile;
   /** The absolute paths of the client programs that run during tests (experiment/clients/). */
   readonly clients?: { readonly write?: string; readonly read: string };
   /** The dom0's single-node cluster (cman only). With `none`, the dom0 runs `fence_xvmd -LX`. */
@@ -209,7 +209,7 @@ export interface LocalFile {
   /** The basename. */
   readonly name: string;
   /**
-   * Reads the file and caches its contents.
+   * Reads the file and caches its contents. The file must not be large (`isLarge`).
    * @throws InvalidInputError pointing at the entry in lab.yaml if the file is unreadable
    */
   read(): Uint8Array;
@@ -221,6 +221,15 @@ export interface LocalFile {
   isLarge(): boolean;
   /** Returns the SHA-256 digest in hex. Throws like `read`. */
   digest(): string;
+}
+
+/** The `cluster.resources` file. */
+export interface ResourceFile extends Pick<LocalFile, 'mode' | 'name' | 'path'> {
+  /**
+   * Reads the file as text with Unix line endings, and caches it.
+   * @throws InvalidInputError if the file is unreadable, too large or not text
+   */
+  text(): string;
 }
 
 /** A directory on the machine running lab. Each method rereads it and throws InvalidInputError on failure. */

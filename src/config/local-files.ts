@@ -1,8 +1,15 @@
 import { createHash, hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { LabError, getErrorMessage } from '../model/errors.ts';
-import type { LocalDirectory, LocalDirectoryEntry, LocalFile } from './lab.ts';
+import {
+  assertWithinSizeLimit,
+  type FileErrorFactory,
+  readAtMost,
+  readUserText,
+  statRegularFile,
+  translateFsErrors,
+} from '../util/user-files.ts';
+import type { LocalDirectory, LocalDirectoryEntry, LocalFile, ResourceFile } from './lab.ts';
 import { toInvalidInputError } from './config-errors.ts';
 import { reportDirectoryName } from './report-directory.ts';
 import { MiB } from './sizes.ts';
@@ -16,11 +23,10 @@ import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
 /** Each function takes a key path in lab.yaml and the filename configured there. */
 export interface LocalFileResolver {
   readonly file: (path: ConfigKeyPath, configured: string) => LocalFile;
+  readonly resourceFile: (path: ConfigKeyPath, configured: string) => ResourceFile;
   readonly directory: (path: ConfigKeyPath, configured: string) => LocalDirectory;
   readonly fileOrDirectory: (path: ConfigKeyPath, configured: string) => LocalFile | LocalDirectory;
 }
-
-type ErrorFactory = (reason: string) => Error;
 
 /**
  * Creates a resolver for the local paths in lab.yaml.
@@ -41,47 +47,45 @@ export function createLocalFileResolver(
     createLocalDirectory(toAbsolute(configured), excludedDirectories, (absolute) => getErrorFactory(path, absolute));
   return {
     file,
+    resourceFile(path, configured) {
+      const absolute = toAbsolute(configured);
+      let text: string | undefined;
+      const read = () => (text ??= readResourceFile(absolute, getErrorFactory(path, absolute)));
+      return { ...file(path, configured), text: read };
+    },
     directory,
     fileOrDirectory: (path, configured) =>
       (fs.existsSync(`${toAbsolute(configured)}/.`) ? directory : file)(path, configured),
   };
 }
 
-/** Runs `read` and converts filesystem errors with `createError`. */
-function translateFsErrors<T>(createError: ErrorFactory, read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof LabError) throw error;
-    throw createError(isMissing(error) ? 'does not exist' : `cannot be read: ${getErrorMessage(error)}`);
-  }
+/**
+ * Reads the `cluster.resources` file, with Unix line endings, because neither bash nor crm accepts others. A lone CR
+ * among line feeds is data.
+ * @throws InvalidInputError, or the result of `createError`
+ */
+export function readResourceFile(path: string, createError?: FileErrorFactory): string {
+  const text = readUserText(path, 'a resource file', createError);
+  return text.replaceAll(text.includes('\n') ? '\r\n' : '\r', '\n');
 }
 
-const isMissing = (error: unknown) => (error as NodeJS.ErrnoException).code === 'ENOENT';
-
-/** Rejects anything but a regular file: reading a FIFO would block, and a device may be endless. */
-function statRegularFile(path: string, createError: ErrorFactory): fs.Stats {
-  return translateFsErrors(createError, () => {
-    const stat = fs.statSync(path);
-    if (!stat.isFile()) throw createError('is not a regular file');
-    fs.accessSync(path, fs.constants.R_OK);
-    return stat;
-  });
-}
-
-/** Reads a local file. Throws the result of `createError` unless it is a readable regular file. */
-export function readRegularFile(path: string, createError: ErrorFactory): Buffer {
-  statRegularFile(path, createError);
-  return translateFsErrors(createError, () => fs.readFileSync(path));
-}
-
-function createLocalFile(path: string, createError: ErrorFactory): LocalFile {
+function createLocalFile(path: string, createError: FileErrorFactory): LocalFile {
   let stat: fs.Stats | undefined;
   let bytes: Uint8Array | undefined;
   let digest: string | undefined;
-  const statOnce = () => (stat ??= statRegularFile(path, createError));
-  const read = () => (bytes ??= readRegularFile(path, createError));
+  const statOnce = () => {
+    stat ??= statRegularFile(path, createError);
+    assertWithinSizeLimit(stat.size, 'a copied file', createError);
+    return stat;
+  };
   const isLarge = () => statOnce().size > MiB;
+  const read = () => {
+    statOnce();
+    bytes ??= translateFsErrors(createError, () => readAtMost(path, MiB + 1));
+    // Files in /proc report a size of 0.
+    if (bytes.length > MiB) throw createError('is larger than its reported size');
+    return bytes;
+  };
   return {
     path,
     name: basename(path),
@@ -119,7 +123,7 @@ function hashFile(path: string): string {
 function createLocalDirectory(
   path: string,
   excludedDirectories: readonly string[],
-  getErrorFactory: (path: string) => ErrorFactory,
+  getErrorFactory: (path: string) => FileErrorFactory,
 ): LocalDirectory {
   const realPath = () =>
     translateFsErrors(getErrorFactory(path), () => {
@@ -143,7 +147,7 @@ function* walk(
   root: string,
   name: string,
   excluded: readonly string[],
-  getErrorFactory: (path: string) => ErrorFactory,
+  getErrorFactory: (path: string) => FileErrorFactory,
 ): Generator<LocalDirectoryEntry> {
   const path = join(root, name);
   const createError = getErrorFactory(path);
@@ -157,6 +161,7 @@ function* walk(
     yield { ...common, kind: 'link', content: () => target };
   } else if (stat.isFile()) {
     translateFsErrors(createError, () => fs.accessSync(path, fs.constants.R_OK));
+    assertWithinSizeLimit(stat.size, 'a copied file', createError);
     yield {
       ...common,
       kind: 'file',

@@ -65,7 +65,7 @@ function describeStrandedVirtualIps(applied: Lab, desired: Lab): readonly string
   if (!resources || applied.network.subnet === desired.network.subnet) return [];
   const isInLab = ({ networks }: Lab, address: string) =>
     networks.some(({ subnet }) => isInSubnet(assertDefined(parseSubnet(subnet), 'a subnet'), address));
-  return (getDrivers(desired).cluster.listVirtualIps?.(decodeText(resources.read())) ?? [])
+  return (getDrivers(desired).cluster.listVirtualIps?.(resources.text()) ?? [])
     .filter((address) => isInLab(applied, address) && !isInLab(desired, address))
     .map(
       (address) => `warning: virtual IP ${address} in ${resources.name} is outside the new subnet, so it cannot start`,

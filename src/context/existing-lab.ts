@@ -1,13 +1,13 @@
 import { existsSync, realpathSync } from 'node:fs';
 import type { Lab } from '../config/lab.ts';
-import { readRegularFile } from '../config/local-files.ts';
 import { DEFAULT_LAB_NAME } from '../config/schema/values.ts';
 import { tryParseLabConfig } from '../drivers/parse-lab.ts';
 import { filterByHost, findNearestLabFile, getStoredLabConfig, type SelectedLab } from '../labs/find-lab.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { readLabRegistry } from '../labs/registry.ts';
-import { invalidInput, InvalidInputError } from '../model/errors.ts';
+import { InvalidInputError } from '../model/errors.ts';
 import { indentLines } from '../util/text.ts';
+import { readUserText } from '../util/user-files.ts';
 import { type LabContext, type OpenContextOptions, withLabContext } from './context.ts';
 import { listLocalPaths } from './outside-files.ts';
 import { isExistingSimulatedHost } from './places/simulated.ts';
@@ -18,16 +18,26 @@ import { loadLabFromHost } from './stored-lab.ts';
  * The commands that inspect, stop or delete a lab must work whatever has happened to its project since `lab up`.
  */
 
+function readIfValid(read: () => string): string | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof InvalidInputError) return undefined;
+    throw error;
+  }
+}
+
 /** Finds the last applied version of an invalid lab.yaml. Returns undefined unless exactly one lab matches. */
 async function findAppliedLabFile(session: Session): Promise<SelectedLab | undefined> {
   const entries = filterByHost(session, readLabRegistry(session.env));
   const isByName = session.name !== undefined && session.file === undefined && !session.isNameFromEnv;
   const file = isByName ? undefined : (session.file ?? findNearestLabFile());
   if (!isByName && file === undefined) return undefined;
-  const text = file === undefined ? '' : String(readRegularFile(file, (why) => invalidInput(file, why)));
-  // The file may not even parse. If it does, another `directory` makes it a separate lab.
-  const writtenName = /^name: *["']?([\w-]+)/m.exec(text)?.[1];
-  const config = file === undefined ? undefined : tryParseLabConfig(text);
+  if (file !== undefined && !existsSync(file)) return undefined;
+  const text = file === undefined ? undefined : readIfValid(() => readUserText(file, 'lab.yaml'));
+  // The file may not even be text. If it parses, another `directory` makes it a separate lab.
+  const writtenName = /^name: *["']?([\w-]+)/m.exec(text ?? '')?.[1];
+  const config = text === undefined ? undefined : tryParseLabConfig(text);
   const matching = entries
     .filter((entry) => file === undefined || entry.file === realpathSync(file))
     .filter(({ name, isRenamed }) => name === (session.name ?? (isRenamed ? name : (writtenName ?? name))))
@@ -48,8 +58,8 @@ function findDiscrepancy({ session: { chosen }, lab }: LabContext): string | und
 }
 
 /** These commands read the resource file only to tell the user's fence devices from lab's. */
-const withoutMissingFiles = (lab: Lab): Lab =>
-  lab.resources && !existsSync(lab.resources.path) ? { ...lab, resources: undefined } : lab;
+const withoutUnreadableFiles = (lab: Lab): Lab =>
+  readIfValid(() => lab.resources?.text() ?? '') === undefined ? { ...lab, resources: undefined } : lab;
 
 /**
  * Like `withLabContext`, but uses the last applied configuration if lab.yaml is invalid, refers to a missing file or
@@ -69,7 +79,7 @@ export async function withExistingLabContext<T>(
       const reason = problem ?? (session.chosen ? undefined : findDiscrepancy(context));
       const fallback = `using the last applied configuration of ${lab.name} on ${formatLabLocation(lab)}`;
       if (reason !== undefined) emitNotice(session, `${fallback}, because ${reason}`);
-      return work({ ...context, lab: withoutMissingFiles(lab) });
+      return work({ ...context, lab: withoutUnreadableFiles(lab) });
     };
     return withLabContext(selected, start, { ...options, ignoresEdits: true });
   };

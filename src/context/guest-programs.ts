@@ -23,13 +23,12 @@ function listAgentPaths({ from, to, mode }: { from: LocalFile | LocalDirectory; 
  * @throws InvalidInputError if one of them would fail to start
  */
 export function assertGuestProgramsRunnable({ guests, mounts, resources }: Lab): void {
+  // Its commands may be in any encoding and have any line endings, so the file only has to be text.
+  resources?.text();
   const files = [...new Set(guests.flatMap(({ setup }) => setup?.files ?? []))];
   const programs = files.flatMap(({ from, isProgram }) =>
     isProgram && 'mode' in from && from.size() ? from.path : [],
   );
-  // A resources file that is neither XML nor empty contains commands.
-  const commands =
-    resources && !/^\uFEFF?\s*(<|$)/.test(Buffer.from(resources.read()).toString()) ? [resources.path] : [];
-  for (const path of new Set([...programs, ...commands, ...[...files, ...mounts].flatMap(listAgentPaths)]))
+  for (const path of new Set([...programs, ...[...files, ...mounts].flatMap(listAgentPaths)]))
     assertUnixText(path, relative('', path));
 }

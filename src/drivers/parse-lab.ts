@@ -3,11 +3,11 @@ import { resolveLabHosts, resolveLabFromSpec, type DiscoveredLabState } from '..
 import { assignGuestIdentities } from '../config/existing-guests.ts';
 import { toInvalidInputError, zodIssuesToConfigErrors } from '../config/config-errors.ts';
 import type { Lab } from '../config/lab.ts';
-import { createLocalFileResolver, readRegularFile } from '../config/local-files.ts';
+import { createLocalFileResolver, readResourceFile } from '../config/local-files.ts';
 import { validateMounts, resolveMounts } from '../config/mounts.ts';
 import { validateLanOnUserHosts, resolveNetworkSpecs } from '../config/networks.ts';
 import { resolveOciArchivePaths } from '../config/oci.ts';
-import { validateFenceOptionAddresses } from '../config/fence-options.ts';
+import { validateFenceOptions } from '../config/fence-options.ts';
 import { validateNoRemovedSettings, dropLegacyHostClusterKey } from '../config/removed-settings.ts';
 import { findRenamedKeys, migrateStoredLabFile } from '../config/renamed-settings.ts';
 import { validateLabSpec } from '../config/validate-spec.ts';
@@ -102,7 +102,7 @@ export function createLabResolver(
     if (errors.length > 0) throw toInvalidInputError(source, errors);
     const lab = resolveLabFromSpec(spec, hosts, discovered);
     registerPublicNames([resolve(file), ...excludedDirectories, ...listLabNames(lab)]);
-    const resolvedLabErrors = [...validateFenceOptionAddresses(lab), ...validateMounts(spec, lab)];
+    const resolvedLabErrors = [...validateFenceOptions(lab), ...validateMounts(spec, lab)];
     if (resolvedLabErrors.length > 0) throw toInvalidInputError(source, resolvedLabErrors);
     const { resources } = spec.cluster;
     const { clients } = spec;
@@ -112,7 +112,7 @@ export function createLabResolver(
       clients: clients && { write: clients.write && toAbsolute(clients.write), read: toAbsolute(clients.read) },
       guests: lab.guests.map(createGuestSetupResolver(spec, file, source, local)),
       mounts: resolveMounts(spec, source, local),
-      resources: resources === undefined ? undefined : local.file(['cluster', 'resources'], resources),
+      resources: resources === undefined ? undefined : local.resourceFile(['cluster', 'resources'], resources),
       source: text,
     };
   };
@@ -128,9 +128,10 @@ function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
   const path = resolve(dirname(file), cluster.resources ?? '');
   let text: string;
   try {
-    text = String(readRegularFile(path, (reason) => new Error(reason)));
-  } catch {
-    return config;
+    text = readResourceFile(path);
+  } catch (error) {
+    if (error instanceof InvalidInputError) return config;
+    throw error;
   }
   registerCibSecrets(text);
   if (!text.trimStart().startsWith('<')) registerScriptSecrets(text);

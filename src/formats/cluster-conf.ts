@@ -1,4 +1,6 @@
+import { decodeText } from '../model/change.ts';
 import { invalidInput } from '../model/errors.ts';
+import { decodeUserText } from '../util/user-files.ts';
 import { type XmlAttributes, XmlEditor } from './xml-editor.ts';
 import { getChildElements, findElement, type Element, parseXml, XmlElement } from './xml.ts';
 
@@ -176,6 +178,16 @@ export function hasUnmanagedMembers(text: string, guests: readonly string[]): bo
 
 /** Detects a file that is empty or zero-filled, as can happen after a power loss. */
 export const isBlankClusterConf = (text: string): boolean => /^[\s\0]*$/.test(text);
+
+/**
+ * Decodes a node's cluster.conf for editing, which must not replace any of the user's characters.
+ * @returns undefined if the node has no such file, or an empty string if it is blank
+ * @throws InvalidInputError if the file is too large or not text
+ */
+export function decodeClusterConf(bytes: Uint8Array | undefined, file: string): string | undefined {
+  if (bytes === undefined) return undefined;
+  return isBlankClusterConf(decodeText(bytes)) ? '' : decodeUserText(bytes, file, 'cluster.conf');
+}
 
 /**
  * Parses the cluster name and config_version.

@@ -1,8 +1,7 @@
-import { isUtf8 } from 'node:buffer';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { DEFAULT_LAB_SOURCE, type Lab } from '../config/lab.ts';
-import { readRegularFile } from '../config/local-files.ts';
+import { readUserText } from '../util/user-files.ts';
 import { migrateStoredLabFile } from '../config/renamed-settings.ts';
 import { createLabResolver } from '../drivers/parse-lab.ts';
 import { quoteShellWord } from '../util/quote.ts';
@@ -139,7 +138,7 @@ function selectByFile(
   selection: LabSelector,
   allEntries: readonly LabRegistryEntry[],
 ): SelectedLab {
-  const source = file === undefined ? DEFAULT_LAB_SOURCE[0] : readLabFileText(file);
+  const source = file === undefined ? DEFAULT_LAB_SOURCE[0] : readUserText(file, 'lab.yaml');
   const chosen = {
     file,
     source: selection.cookbook ? adaptCookbookToHost(source, selection.host) : source,
@@ -239,7 +238,7 @@ export const getStoredLabConfig = ({
 function selectByEntry(entry: LabRegistryEntry, selection: LabSelector): SelectedLab {
   const copy = getStoredLabConfig(entry);
   if (entry.file === undefined || !existsSync(entry.file)) return copy;
-  const original = { ...copy, source: readLabFileText(entry.file), isCopy: false };
+  const original = { ...copy, source: readUserText(entry.file, 'lab.yaml'), isCopy: false };
   const lab = parseSelectedLab(original, selection);
   return lab.name === entry.name && formatLabLocation(lab) === entry.where && lab.directory === entry.directory
     ? original
@@ -293,14 +292,4 @@ function assertTrusted(path: string): string {
   const { uid } = lstatSync(path);
   if ([0, process.getuid?.(), statSync('.').uid].includes(uid)) return path;
   throw invalidInput(path, 'the file is owned by another user', `if you trust it, pass --file ${quoteShellWord(path)}`);
-}
-
-/** @throws InvalidInputError */
-function readLabFileText(file: string): string {
-  const bytes = readRegularFile(file, (why) => invalidInput(file, why));
-  const text = bytes.toString();
-  // toString() replaces invalid bytes with U+FFFD, so the first one gives the line number to report.
-  const line = text.slice(0, text.indexOf('\uFFFD')).split('\n').length;
-  if (!isUtf8(bytes)) throw invalidInput(`${file}:${line}`, 'invalid UTF-8');
-  return text;
 }

@@ -21,16 +21,12 @@ const files: readonly (readonly [string, (path: string) => unknown, string])[] =
       writeFileSync(path, '');
       truncateSync(path, 1e8);
     },
-    ':1:1: the file is too large (100000000 characters; the limit is 32768)',
+    ': is larger than 256 KiB, the limit for lab.yaml',
   ],
   ['a dangling symlink', (path) => symlinkSync('/nowhere/at/all', path), 'does not exist'],
   ['a symlink loop', (path) => symlinkSync(path, path), 'cannot be read: ELOOP'],
   ['Latin-1', (path) => writeFileSync(path, Buffer.from('name: a\nhost: caf\xe9\n', 'latin1')), 'invalid UTF-8'],
-  [
-    'corrupted by a NUL byte',
-    (path) => writeFileSync(path, 'name: "a\0b"\nguests: {a: }\n'),
-    ':1:7: name: found "a\\u{0}b", expected',
-  ],
+  ['corrupted by a NUL byte', (path) => writeFileSync(path, 'name: "a\0b"\nguests: {a: }\n'), ':1:9: found a NUL byte'],
 ];
 
 describe('a lab.yaml that is', () => {

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
+  decodeClusterConf,
   type ClusterConfInput,
   renderClusterConf,
   renderNextClusterConf,
@@ -89,7 +90,7 @@ describe('rendering', () => {
     expect(parseClusterConf(text, 'f').name).toBe(`a<&>"'b`);
   });
 
-  test.each<Partial<ClusterConfInput>>([{ name: 'a\nb' }, { nodes: [{ name: '\uD800', id: 1 }] }])(
+  test.each<Partial<ClusterConfInput>>([{ name: 'a\u0007b' }, { nodes: [{ name: '\uD800', id: 1 }] }])(
     'rejects %j',
     (change) => {
       expect(() => renderClusterConf({ ...londesktop, ...change })).toThrow(InvalidInputError);
@@ -263,4 +264,11 @@ describe('lab does not claim a user’s element just because it has the usual na
   ])('%s', (_, text) => expect(merge(userConfig)).toContain(text));
 
   test('and still recognises its own elements', () => expect(merge(merge(userConfig))).toBe(merge(userConfig)));
+});
+
+test('a cluster.conf that is not UTF-8 is refused instead of being rewritten with other characters', () => {
+  expect(() => decodeClusterConf(Buffer.from('<cluster>\n<!-- caf\xe9 -->', 'latin1'), 'f')).toThrow(
+    'f:2:9: invalid UTF-8',
+  );
+  expect(decodeClusterConf(Buffer.alloc(512), 'f')).toBe('');
 });

@@ -31,7 +31,7 @@ test('no file outside recipes/ refers to a chapter by number', () => {
 
 test('every name in src/model/ids.ts refers to an existing chapter or step', () => {
   const text = 'hypervisor: kvm\nguests: {molly: {}, frederick: {}}';
-  const resources = { path: '/own', name: 'own', read: () => Buffer.from(''), mode: () => 0o644 };
+  const resources = { path: '/own', name: 'own', text: () => '', mode: () => 0o644 };
   const lab = parseLab(text, 'lab.yaml');
   const chapters = buildRecipeChapters({ ...lab, resources, cluster: { ...lab.cluster, health: 'health.sh' } });
 

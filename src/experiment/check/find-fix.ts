@@ -1,7 +1,6 @@
 import type { Lab } from '../../config/lab.ts';
 import { emitNotice } from '../../context/session.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { decodeText } from '../../model/change.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { CandidateFix } from '../clusters/inspection.ts';
 import { createCheckpoint } from '../run/checkpoint.ts';
@@ -23,7 +22,7 @@ const maxFixAttempts = 2;
 export function toSuggestedFix(lab: Lab, { message, element }: CandidateFix, verifiedWith?: string): SuggestedFix {
   if (element === undefined || !lab.resources) return { message, verifiedWith };
   const hasId = (text: string) => text.includes(`id="${element}"`) || text.includes(`id='${element}'`);
-  const line = decodeText(lab.resources.read()).split('\n').findIndex(hasId) + 1;
+  const line = lab.resources.text().split('\n').findIndex(hasId) + 1;
   return { message, location: line > 0 ? `${lab.resources.name}:${line}` : undefined, verifiedWith };
 }
 

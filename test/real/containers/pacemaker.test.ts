@@ -133,7 +133,7 @@ afterAll(async () => {
 async function up(text = ''): Promise<number> {
   const desired = {
     ...lab,
-    resources: { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 },
+    resources: { path: '/own', name: 'own', text: () => text, mode: () => 0o644 },
   };
   const steps = listChapterSteps(buildClusterChapters([], desired));
   let changes = 0;

@@ -1,5 +1,6 @@
 import {
   renderClusterConf,
+  decodeClusterConf,
   hasUnmanagedMembers,
   isBlankClusterConf,
   renderNextClusterConf,
@@ -61,13 +62,14 @@ export function ensureClusterConf(on: HostName, lab: Lab): Task {
     const current = found[lab.guests.findIndex(({ name }) => name === on)];
     const text = renderNextClusterConf(
       buildDesiredConf(lab),
-      found.map((bytes) => decodeText(bytes)),
+      lab.guests.map(({ name }, n) => decodeClusterConf(found[n], `${name}:${cmanClusterConfPath}`)),
       configVersion,
     );
     return decodeText(current) === text ? [] : [file(cmanClusterConfPath, 0o640, text, current)];
   }
   return task({ title: `Write ${cmanClusterConfPath} on ${on}`, expectedChanges, predictChanges }, async (readers) => {
-    const readConf = async (name: string) => decodeText(await readers.on(name).readFile(cmanClusterConfPath));
+    const readConf = async (name: string) =>
+      decodeClusterConf(await readers.on(name).readFile(cmanClusterConfPath), `${name}:${cmanClusterConfPath}`);
     const [currentBytes, ...texts] = await Promise.all([
       readers.host.readFile(cmanClusterConfPath),
       ...lab.guests.map(({ name }) => readIfReachable(() => readConf(name))),

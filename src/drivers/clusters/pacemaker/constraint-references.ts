@@ -1,5 +1,6 @@
 import { type Element, getChildElements } from '../../../formats/xml.ts';
-import { getLocationAtOffset, InvalidInputError } from '../../../model/errors.ts';
+import { InvalidInputError } from '../../../model/errors.ts';
+import { createLocator } from '../../../util/locator.ts';
 import { listSelfAndDescendants } from './cib.ts';
 import { listReferences } from './resource-links.ts';
 import { parseUserConfiguration } from './user-configuration.ts';
@@ -19,13 +20,14 @@ const listDefinedIds = (configuration: Element) =>
 export function assertConstraintsResolve(text: string, file: string, others: readonly string[]): void {
   const root = parseUserConfiguration(text, file);
   const defined = new Set([root, ...others.map((xml) => parseUserConfiguration(xml, file))].flatMap(listDefinedIds));
+  const locate = createLocator(text, file);
   const diagnostics = getChildElements(root, 'constraints')
     .flatMap(listSelfAndDescendants)
     .flatMap((element) =>
       listReferences(element)
         .filter((id) => !defined.has(id))
         .map((id) => ({
-          place: getLocationAtOffset(text, element.start, file),
+          place: locate(element.start),
           message: `this constraint refers to resource "${id}", which is not defined`,
         })),
     );

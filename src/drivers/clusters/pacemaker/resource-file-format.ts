@@ -1,6 +1,7 @@
+import { describeLookalike } from '../../../config/yaml-slips.ts';
 import { InvalidInputError, invalidInput, getLocationAtOffset } from '../../../model/errors.ts';
 
-/** The format of a resource file. `program` starts with a shebang, and `sh` is a shell script without one. */
+/** The format of a resource file. `program` starts with a shebang, and `sh` is anything else: see `assertIsScript`. */
 export type ResourceFileFormat = 'xml' | 'crm-show' | 'crm-shell' | 'program' | 'sh';
 
 /** Matches the keywords that start a line of `crm configure show` output (crm(8), "configure"). */
@@ -11,7 +12,7 @@ const crmElements = new RegExp(
 
 /** Replaces comments with spaces, preserving offsets. Prompt lines such as `[root@db1 ~]# pcs config` count too. */
 const blankComments = (text: string) =>
-  text.replace(/^(\S+@\S+( \S+)?|[ \t]*)#.*/gm, (line) => ' '.repeat(line.length));
+  text.replace(/^([^\s@]+@\S+( \S+)?|[ \t]*)#.*/gm, (line) => ' '.repeat(line.length));
 
 /** Detects a resource file's format from its first non-comment line. */
 export function detectResourceFileFormat(text: string): ResourceFileFormat {
@@ -31,25 +32,55 @@ export function listResourceFilePackages(text: string): readonly string[] {
   return [...(calls('pcs') ? ['pcs'] : []), ...(calls('crm') ? ['crmsh'] : [])];
 }
 
+/** Matches the first word of a shell command: a program, keyword, assignment, function or other shell syntax. */
+const shellWord = /^(?:[a-z_][\w.+-]*(?:[ \t\n;&|<>]|$)|\w+(?:\+?=| ?\(\))|[\w.~"'-]*[/$]\S|[.:![{]\s|\[\[\s|\(|\\\w)/;
+
+/** Matches a program that can edit the CIB, also in a variable's value or behind a wrapper such as sudo. */
+const clusterTool = /(?<![\w.-])(?:pcs|crm|cibadmin|crm_[a-z]+|stonith_admin|attrd_updater)["'}]?(?![^\s;)`])/;
+
+/** Matches a command that runs code from another file, which may call such a program. */
+const otherCode =
+  /(?:^|[;&|({]|\b(?:then|do|else|sudo) )[ \t]*(?:(?:\.|source|exec|eval|env|xargs|make|(?:ba|da)?sh|python3?|perl|ruby)\s|["']?(?:\.{0,2}\/|~\/|\$)\S)/m;
+
+const exportHint =
+  'on a node in the original cluster, run: pcs cluster cib > resources.xml\n' +
+  '  then set cluster.resources to "resources.xml" in lab.yaml';
+
 /**
- * Rejects the output of `pcs config`, `pcs status` and `crm status`. Unlike a script, these reports start with a
- * list item or a heading such as `Cluster Name:`.
- * @throws InvalidInputError if the text is such a report
+ * Checks that a file of no other format is a shell script: it starts like a command, and calls something that could
+ * define a resource. Anything else would be run as root, and might succeed and so remove all of the user's resources.
+ * @param installed - the names of the files that `setup.files` copies into the guest
+ * @throws InvalidInputError at the first line that is not understood
  */
-export function assertNotStatusReport(text: string, file: string): void {
-  const [, before, heading] = /^(\s*)(\* \S+|[A-Z][\w ]*:(?=\s))/.exec(blankComments(text)) ?? [];
-  if (before === undefined || detectResourceFileFormat(text) !== 'sh') return;
-  throw new InvalidInputError([
-    {
-      place: getLocationAtOffset(text, before.length, file),
-      message:
-        `this file looks like a pcs or crm report ("${heading ?? ''}"), which cannot be imported; ` +
+export function assertIsScript(text: string, file: string, installed: readonly string[] = []): void {
+  const code = blankComments(text);
+  const start = code.search(/\S/);
+  const refuse = (offset: number, message: string, hint: string) =>
+    new InvalidInputError([{ place: getLocationAtOffset(text, offset, file), message, hint }]);
+  // In a script, XML follows a here-document's operator or an opening quote.
+  const xmlStart = code.search(/^[ \t]*<(\?xml|cib|configuration)\b/m);
+  if (xmlStart >= 0 && !/<<|['"\\]$/.test(code.slice(0, xmlStart).trimEnd())) {
+    const { line = 1 } = getLocationAtOffset(text, xmlStart, file);
+    throw refuse(text.search(/\S/), `unexpected text before the XML on line ${line}`, 'remove that text');
+  }
+  // The reports of `pcs config`, `pcs status` and `crm status` start with a list item or a heading.
+  const [heading] = /^(\* \S+|[A-Z][\w ]*:(?=\s))/.exec(code.slice(start)) ?? [];
+  if (heading !== undefined)
+    throw refuse(
+      start,
+      `this file looks like a pcs or crm report ("${heading}"), which cannot be imported; ` +
         'provide CIB XML, crm configuration syntax or a list of commands',
-      hint:
-        'on a node in the original cluster, run: pcs cluster cib > resources.xml\n' +
-        '  then set cluster.resources to "resources.xml" in lab.yaml',
-    },
-  ]);
+      exportHint,
+    );
+  const words = new Set(code.split(/[\s;&|()`'"/]+/));
+  const callsProgram = clusterTool.test(code) || otherCode.test(code) || installed.some((name) => words.has(name));
+  if (callsProgram && shellWord.test(code.slice(start))) return;
+  throw refuse(
+    start,
+    'unknown format: expected CIB XML, crm configuration syntax, or a script of commands such as pcs and crm',
+    describeLookalike(code.slice(start).split('\n', 1).join('')) ??
+      'remove any shell prompts and other output; if the file is a script, add this first line: #!/bin/sh -e',
+  );
 }
 
 /**

@@ -1,5 +1,4 @@
 import type { Lab } from '../../../config/lab.ts';
-import { decodeText } from '../../../model/change.ts';
 import { filterLabToNodes } from '../../../config/nodes.ts';
 import { fencingChecksumProperty } from './fencing-checksum.ts';
 import { type UserFenceDevice, parseScriptFenceDevices, listFenceTargets } from './user-fence-devices.ts';
@@ -8,7 +7,7 @@ import { type UserFenceDevice, parseScriptFenceDevices, listFenceTargets } from 
  * Returns the content of the `cluster.resources` file, or an empty string if there is none.
  * @throws InvalidInputError if the file cannot be read
  */
-export const getResourceFileText = ({ resources }: Lab): string => decodeText(resources?.read()) ?? '';
+export const getResourceFileText = ({ resources }: Lab): string => resources?.text() ?? '';
 
 const stripComments = (text: string) => text.replace(/<!--[^]*?-->|^[ \t]*#.*/gm, '');
 

@@ -4,14 +4,16 @@ import { getChildElements, type Element, renderXmlElement, parseXml } from '../.
 import { getPrimaryGuest, type Lab } from '../../../config/lab.ts';
 import { wrapUserProgramArgv } from '../../../util/user-program.ts';
 import { type Change, decodeText } from '../../../model/change.ts';
-import { InvalidInputError, invalidInput, getLocationAtOffset } from '../../../model/errors.ts';
+import { InvalidInputError, invalidInput } from '../../../model/errors.ts';
 import type { Host, CommandResult, HostReader } from '../../../model/host.ts';
 import { buildIsolatedArgv } from '../../../util/isolated.ts';
+import { createLocator } from '../../../util/locator.ts';
 import { sh } from '../../../model/sh.ts';
 import type { IsolatedCommandRunner } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { initialCibFile, parseCibConfiguration, mergeCibConfigurations, listSelfAndDescendants } from './cib.ts';
-import { detectResourceFileFormat, assertHasCommands, assertNotStatusReport } from './resource-file-format.ts';
+import { detectResourceFileFormat, assertHasCommands, assertIsScript } from './resource-file-format.ts';
+import { assertNoRemovedProperties } from './removed-properties.ts';
 import { type ReplacedDevicesSummary, summarizeReplacedDevices } from './replaced-devices.ts';
 import runOnCibCopyScript from './run-on-cib-copy.sh';
 import { prepareScriptLaunch } from './resource-script.ts';
@@ -120,10 +122,16 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const file = getResourceFileName(lab);
   const format = detectResourceFileFormat(text);
   const { fencing } = lab;
-  assertNotStatusReport(text, file);
-  assertHasCommands(text, file);
-  if (!fencing.replace) assertNoExternalDevices(lab, text);
   const { setup } = getPrimaryGuest(lab);
+  assertHasCommands(text, file);
+  if (format === 'sh')
+    assertIsScript(
+      text,
+      file,
+      setup?.files.map(({ to }) => basename(to)),
+    );
+  assertNoRemovedProperties(text, file, format === 'crm-show' || format === 'crm-shell');
+  if (!fencing.replace) assertNoExternalDevices(lab, text);
   // crm would duplicate the nodes if their IDs in the file differ from those in the scratch CIB.
   const copy = renderScratchCib(lab, agents, format === 'crm-show' && /^node\s/m.test(text) ? [] : lab.guests);
   const script = format === 'crm-show' ? fixCrmShowOutput(text) : text;
@@ -164,10 +172,10 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
 }
 
 function assertNoExternalDevices(lab: Lab, text: string): void {
+  const locate = createLocator(text, getResourceFileName(lab));
   const diagnostics = parseScriptFenceDevices(text).flatMap((device) => {
     const message = describeExternalDeviceRisk(lab, device);
-    const place = getLocationAtOffset(text, device.start, getResourceFileName(lab));
-    return message === undefined ? [] : [{ place, message, hint: replaceDeviceHint }];
+    return message === undefined ? [] : [{ place: locate(device.start), message, hint: replaceDeviceHint }];
   });
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
 }

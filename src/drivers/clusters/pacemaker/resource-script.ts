@@ -13,7 +13,7 @@ export interface LogicalLine {
 export function listLogicalLines(script: string): readonly LogicalLine[] {
   const code = script.replace(/(^|[ \t])#.*/gm, '');
   let last = 0;
-  return code.split(/(?<!\\|\| *|&& *)\n/).flatMap((lines) => {
+  return code.split(/\n(?<!(?:\\|\| *|&& *)\n)/).flatMap((lines) => {
     const first = last + 1;
     last += lines.split('\n').length;
     const text = lines.replace(/(\\\n|\s)+/g, ' ').trim();

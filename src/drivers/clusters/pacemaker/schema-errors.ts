@@ -1,6 +1,7 @@
 import { type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
 import { type Diagnostic, getLocationAtOffset, InvalidInputError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
+import { createLocator } from '../../../util/locator.ts';
 import { quoteShellWord } from '../../../util/quote.ts';
 import { getElementId } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
@@ -14,14 +15,14 @@ const definesId = ({ name, attributes }: Element) =>
 /** Reports each element whose ID an earlier element already has. */
 export function listDuplicateIds(configuration: Element, text: string, file: string): readonly Diagnostic[] {
   const elements = listSelfAndDescendants(configuration).filter(definesId);
-  const locate = ({ start }: Element) => getLocationAtOffset(text, start, file);
+  const locate = createLocator(text, file);
   const firstById = new Map(elements.toReversed().map((item) => [getElementId(item), item]));
   return elements.flatMap((item) => {
     const first = firstById.get(getElementId(item)) ?? item;
     if (first === item) return [];
-    const line = String(locate(first).line);
+    const line = String(locate(first.start).line);
     const message = `ID "${getElementId(item)}" is already used by the <${first.name}> on line ${line}`;
-    return { place: locate(item), message, hint: 'every ID must be unique within the configuration' };
+    return { place: locate(item.start), message, hint: 'every ID must be unique within the configuration' };
   });
 }
 
@@ -51,8 +52,9 @@ export async function assertSchemaAccepts(node: HostReader, merged: string, text
   // The later errors are mostly libxml2's attempts to match the rest of the section.
   const [, line, name = '', problem] = /line (\d+): element (\S+): Relax-NG validity error : (.*)/.exec(stderr) ?? [];
   if (problem === undefined) return;
+  const locate = createLocator(merged, '');
   const rejected = listSelfAndDescendants(parseXml(merged, 'cib', 'the CIB')).find(
-    (item) => item.name === name && getLocationAtOffset(merged, item.start, '').line === Number(line),
+    (item) => item.name === name && locate(item.start).line === Number(line),
   );
   const owner = listSelfAndAncestors(rejected).find(definesId);
   const root = parseXml(text, ['configuration', 'cib'], file);

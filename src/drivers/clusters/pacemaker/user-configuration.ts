@@ -1,6 +1,7 @@
 import { getChildElements, type Element, renderXmlElement, parseXml } from '../../../formats/xml.ts';
 import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
+import { createLocator } from '../../../util/locator.ts';
 import { InvalidInputError, type Diagnostic, getLocationAtOffset } from '../../../model/errors.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { mergeCibConfigurations, listManagedElementKeys, isCibFalse, listSelfAndDescendants } from './cib.ts';
@@ -12,6 +13,7 @@ import {
   describeExternalDeviceRisk,
   isDeviceReplaced,
 } from './user-fence-devices.ts';
+import { listRemovedXmlProperties } from './removed-properties.ts';
 import { listDuplicateIds } from './schema-errors.ts';
 import { storageResourceIds, renderFencingCibConfig, renderStorageCibConfig } from './desired-resources.ts';
 import { hasCompleteClusterConfig, getResourceFileText } from './resource-file-scan.ts';
@@ -94,25 +96,27 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const all = listSelfAndDescendants(root);
   const isUnknownNode = ({ name, attributes: { type, uname } }: Element) =>
     name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
-  const unknownNodes = all.filter(isUnknownNode).map(({ attributes }) => attributes.uname);
-  const propertyElements = getChildElements(root, 'crm_config').flatMap(listSelfAndDescendants);
-  const managedIds = listExportedManagedIds(root);
+  const unknownNodes = new Set(all.filter(isUnknownNode).map(({ attributes }) => attributes.uname));
+  const propertyElements = new Set(getChildElements(root, 'crm_config').flatMap(listSelfAndDescendants));
+  const managedIds = new Set(listExportedManagedIds(root));
   const reservedIds = getReservedIds(lab, agents);
   const unavailableIds = listUnavailableStorageIds(lab).filter((id) => !all.some((item) => item.attributes.id === id));
-  const unused = lab.fencing.replace ? listObsoleteOptionSets(lab, agents, root) : [];
-  const diagnostics: Diagnostic[] = result === undefined ? [...listDuplicateIds(root, text, file)] : [];
+  const unused = new Set(lab.fencing.replace ? listObsoleteOptionSets(lab, agents, root) : []);
+  const diagnostics: Diagnostic[] =
+    result === undefined ? [...listDuplicateIds(root, text, file), ...listRemovedXmlProperties(root, text, file)] : [];
+  const locate = createLocator(text, file);
   const render = (item: Element): string | undefined => {
     const { id = '', name = '', value } = item.attributes;
-    const isGenerated = generatedProperties.test(name) && propertyElements.includes(item);
-    if (isUnknownNode(item) || isGenerated || managedIds.includes(id) || unused.includes(item)) return undefined;
+    const isGenerated = generatedProperties.test(name) && propertyElements.has(item);
+    if (isUnknownNode(item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
     if (isIncompatibleProperty(lab, name, value)) return undefined;
     const addError = (message: string, hint?: string) =>
       diagnostics.push({
-        place: result === undefined ? getLocationAtOffset(text, item.start, file) : { file },
+        place: result === undefined ? locate(item.start) : { file },
         message,
         hint,
       });
-    const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.includes(attribute));
+    const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.has(attribute));
     if (unknownNode) addError(`unknown node "${unknownNode}": lab.yaml defines no guest with that name`);
     if (reservedIds.has(id))
       addError(`ID "${id}" is reserved for configuration that lab generates`, reservedIds.get(id));

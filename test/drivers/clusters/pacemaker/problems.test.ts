@@ -8,7 +8,7 @@ import { decodeText } from '../../../../src/model/change.ts';
 const withDisk = parseLab('hypervisor: kvm', 'lab.yaml');
 const withFile: Lab = {
   ...withDisk,
-  resources: { name: 'web.xml', path: '/web.xml', mode: () => 0o644, read: () => Buffer.from('') },
+  resources: { name: 'web.xml', path: '/web.xml', mode: () => 0o644, text: () => '' },
 };
 
 /** Returns a new cluster's CIB after lab has applied these parts. Each is empty, as a resource file may be. */

@@ -8,7 +8,7 @@ test.each([
   ['pcs stonith create xvm fence_xvm', true],
   ['<cib><nvpair name="lab-fencing-seal"/></cib>', false],
 ])('the file %s defines an entire cluster: %s', (text, isEntireCluster) => {
-  const resources = { read: () => Buffer.from(text) };
+  const resources = { text: () => text };
   const lab = { resources, guests: [{ name: 'molly', cluster: true }], leaving: [] } as unknown as Lab;
 
   expect(hasCompleteClusterConfig(lab)).toBe(isEntireCluster);

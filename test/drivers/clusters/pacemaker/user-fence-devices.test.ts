@@ -13,7 +13,7 @@ const exported = readFileSync(new URL('export.xml', import.meta.url), 'utf8');
  * @param extraYaml - extra lab.yaml lines
  */
 function renderGuestInput(text: string, extraYaml = '', onUserHosts = false): string {
-  const resources = { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 };
+  const resources = { path: '/own', name: 'own', text: () => text, mode: () => 0o644 };
   const lab = {
     ...filterLabToNodes(parseLab(`hypervisor: kvm\nguests: {db1: {}, db2: {}}\n${extraYaml}`, 'lab.yaml')),
     resources,

@@ -21,7 +21,7 @@ const renderVirtualIp = (ip: string) =>
 
 /** Runs `lab up` with `xml` as the `cluster.resources` file and returns the number of changes. */
 async function up(directory: string, xml: string): Promise<number> {
-  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const resources = { path: '/own.xml', name: 'own.xml', text: () => xml, mode: () => 0o644 };
   const { summary, failed } = await openWorld(directory, 40, { ...lab, resources }).up();
   expect(failed).toEqual([]);
   return summary.changed;
@@ -43,8 +43,8 @@ test('restarting a cluster, as a restore does, does not apply an edited file', a
   const { directory, hosts, sh } = await createRunningLab();
   await up(directory, renderVirtualIp('192.168.77.100'));
   await sh('frederick', 'systemctl stop pacemaker');
-  const read = () => Buffer.from(renderVirtualIp('192.168.77.101'));
-  const edited = { ...lab, resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
+  const read = () => renderVirtualIp('192.168.77.101');
+  const edited = { ...lab, resources: { path: '/own.xml', name: 'own.xml', text: read, mode: () => 0o644 } };
 
   const { failed } = await runTestChapters(hosts, selectRestartChapters(buildRecipeChapters(edited)));
 
@@ -60,7 +60,7 @@ test('a resource stopped by its configuration is not a failure, and every lab up
     .replace('</primitive>', '<operations><op id="m" name="monitor" interval="9s"/></operations></primitive>')
     .replace('</configuration>', `${constraints}</configuration>`);
   await up(directory, xml);
-  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const resources = { path: '/own.xml', name: 'own.xml', text: () => xml, mode: () => 0o644 };
   const { steps, failed } = await runTestChapters(hosts, buildRecipeChapters({ ...lab, resources }));
   expect(failed).toEqual([]);
   expect(steps.find(({ id }) => id === '11.cluster')).toMatchObject({
@@ -77,10 +77,10 @@ test('a resource stopped by its configuration is not a failure, and every lab up
 
 /** Plans the wait for the user resource `address` in a cluster that also has the unmanaged resource `others`. */
 async function planWaits(resources: string, failures = '', state = 'S_IDLE') {
-  const read = () => Buffer.from(renderVirtualIp('192.168.77.100'));
+  const read = () => renderVirtualIp('192.168.77.100');
   const desired = {
     ...filterLabToNodes(lab),
-    resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 },
+    resources: { path: '/own.xml', name: 'own.xml', text: read, mode: () => 0o644 },
   };
   const started = listChapterSteps(buildClusterChapters([], desired)).find(({ id }) => id === 'resources.started');
   const resourcesXml = '<resources><primitive id="others"/><primitive id="address"/></resources>';
@@ -167,7 +167,7 @@ test('passwords in user resources never appear in a plan, regardless of file per
   const pairs = '<nvpair value="hunter2" id="p" name="passwd"/><nvpair id="u" name="login" value="ada"/>';
   const xml = renderVirtualIp('192.168.77.100').replace('</instance_attributes>', `${pairs}</instance_attributes>`);
   const renderPlan = async (mode: number) => {
-    const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => mode };
+    const resources = { path: '/own.xml', name: 'own.xml', text: () => xml, mode: () => mode };
     const { steps } = await runTestChapters(hosts, buildRecipeChapters({ ...lab, resources }), { dry: true });
     const changes = steps.flatMap((step) => step.changes);
     return [changes.map(formatChange), JSON.stringify(changes.map(toChangeRecord))].join('\n');
@@ -186,10 +186,10 @@ test('other cluster stacks do not support user resources', () => {
 
 test('rejects a file that disables the fencing required by the shared disk, and reports the location', () => {
   const fencingDisabled = '<nvpair id="x" name="stonith-enabled" value="off"/>';
-  const read = () => Buffer.from(`<configuration><crm_config>\n${fencingDisabled}</crm_config></configuration>`);
+  const read = () => `<configuration><crm_config>\n${fencingDisabled}</crm_config></configuration>`;
   const desired = {
     ...filterLabToNodes(lab),
-    resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 },
+    resources: { path: '/own.xml', name: 'own.xml', text: read, mode: () => 0o644 },
   };
   expect(() => buildRecipeChapters(desired)).toThrow(
     /^own\.xml:2:1: fencing cannot be disabled .*\n {2}remove this line, or set storage to "none"/,
@@ -215,10 +215,10 @@ test.each([
     /set storage to "none"/,
   ],
 ])('rejects %s because lab creates it, and reports its location', (id, resource, hint) => {
-  const read = () => Buffer.from(`<configuration><resources>\n${resource}</resources></configuration>`);
+  const read = () => `<configuration><resources>\n${resource}</resources></configuration>`;
   const desired = {
     ...filterLabToNodes(lab),
-    resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 },
+    resources: { path: '/own.xml', name: 'own.xml', text: read, mode: () => 0o644 },
   };
   expect(() => buildRecipeChapters(desired)).toThrow(
     new RegExp(`^own\\.xml:2:\\d+: ID "${id}" is reserved for configuration that lab generates\n.*${hint.source}`),
