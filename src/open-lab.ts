@@ -63,7 +63,7 @@ export interface GuestHandle {
  * - `InvalidInputError`: lab.yaml or an argument is invalid. Nothing was changed.
  * - `RunFailedError`: a step failed.
  * - `LockHeldError`: another run holds the lab's lock, which is taken by `up`, `down`, `destroy`, `move`,
- *   `fenceTest` and snapshot operations.
+ *   `fenceTest` and snapshot operations. Faults are refused too while a check or test holds it.
  * - `DeclinedError`, `InterruptedError`: see `LabOptions`.
  */
 export interface LabHandle {

@@ -33,9 +33,13 @@ const { afterAll, expect } = globalThis as JestGlobals;
 if (expect?.getState && expect.getState().currentTestName === undefined)
   afterAll?.(async () => endPreviousRecording?.(), 120_000);
 
+/** Vitest and Jest fork their workers with an IPC channel, and `node --test` tells its children about itself. */
+const getRunnerPid = () => (process.send || process.env.NODE_TEST_CONTEXT ? process.ppid : process.pid);
+
 /**
  * Like `openLab`, but provides a fresh cluster for a test. The first call starts the cluster. Each later call
- * resets the guests within seconds, discarding all changes.
+ * resets the guests within seconds. Before a test run's first reset, an existing lab is saved in a snapshot named
+ * `before-tests-…`, of which the last five are kept.
  *
  * Tests in the same process must not overlap, or they will reset each other's guests. A test in another process
  * waits until this recording ends.
@@ -56,10 +60,11 @@ export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}
   await endPreviousRecording?.();
   const started = Promise.withResolvers<ExperimentRunner>();
   const finished = Promise.withResolvers<undefined>();
-  const recorded = recordExternalTest(session, name, async (runner) => {
+  const scenario = async (runner: ExperimentRunner) => {
     started.resolve(runner);
     await finished.promise;
-  });
+  };
+  const recorded = recordExternalTest(session, name, scenario, { command: 'useLab()', runnerPid: getRunnerPid() });
   const { log, writeReport } = await saveLogsOnStartFailure(
     session,
     Promise.race([started.promise, recorded.then(() => started.promise)]),

@@ -22,6 +22,7 @@ import { invalidInput, readIfReachable, RefusedError } from '../model/errors.ts'
 import type { Snapshot, SnapshotDriver } from '../model/snapshots.ts';
 import { buildUpChapters, type LabContext } from '../context/context.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
+import { clearRestoreDue, readOutstandingRestore } from '../context/outstanding-restore.ts';
 import { getOuterSandboxLab } from '../context/places/sandbox.ts';
 import { confirmDangerousCommand } from '../context/confirm.ts';
 import { assertLayoutApplied } from '../context/unapplied-edits.ts';
@@ -84,7 +85,7 @@ function assertValidName(name: unknown): void {
 export const listSnapshots = (context: LabContext): Promise<readonly Snapshot[]> =>
   getSnapshotDriver(context).list((host) => context.hosts.host(host));
 
-const hasSnapshot = async (context: LabContext, name: string) =>
+export const hasSnapshot = async (context: LabContext, name: string): Promise<boolean> =>
   (await listSnapshots(context)).some((snapshot) => snapshot.name === name);
 
 /** @throws InvalidInputError if the lab has no such snapshot */
@@ -162,11 +163,19 @@ async function needsCleanShutdown(context: LabContext): Promise<boolean> {
   return problems?.every(survivesRestart) ?? false;
 }
 
-/** Boots the guests, starts the cluster and waits for its resources, without applying lab.yaml. */
-async function restartCluster(context: LabContext, options: RestoreOptions & { readonly command: string }) {
+/**
+ * Boots the guests and starts the cluster, without applying lab.yaml.
+ * @param withResources - whether to also wait for its resources
+ * @throws any error from `runChapters`
+ */
+export async function restartCluster(
+  context: LabContext,
+  options: RestoreOptions & { readonly command: string },
+  withResources = true,
+): Promise<void> {
   // Allow steps to be rerun: on a busy machine, Pacemaker's controller can exit at startup and get its node fenced.
   const runOptions = { ...options, brief: true, mayRerunSteps: true };
-  await runChapters(context, selectRestartChapters(buildUpChapters(context)), runOptions);
+  await runChapters(context, selectRestartChapters(buildUpChapters(context), withResources), runOptions);
 }
 
 /**
@@ -181,6 +190,7 @@ export async function deleteSnapshot(context: LabContext, name: string): Promise
     isDestructionRequested: true,
     command,
   });
+  await clearRestoreDue(context, name);
 }
 
 /**
@@ -216,7 +226,10 @@ export async function restoreWithoutPrompt(
   const snapshots = getSnapshotDriver(context);
   const runOptions = { command: `lab snapshot restore ${name}`, ...options, yes: true };
   await runChapters(context, [restoreSnapshotChapter(context.lab, snapshots, name)], runOptions);
-  if (!snapshots.boots || runOptions.dryRun) return;
+  if (runOptions.dryRun) return;
+  // A running experiment also restores its snapshot between faults, and still owes the final restore.
+  if (await readOutstandingRestore(context)) await clearRestoreDue(context, name);
+  if (!snapshots.boots) return;
   await (start ? start() : restartCluster(context, runOptions));
 }
 

@@ -10,6 +10,7 @@ import {
   createLabNotFoundError,
   notifyIfNeverProvisioned,
 } from '../context/lab-not-found.ts';
+import { type OutstandingRestore, readOutstandingRestore } from '../context/outstanding-restore.ts';
 import { type ActiveRun, readActiveRun } from '../context/run.ts';
 import { addLabSelectionFlags, emitNotice, type Session } from '../context/session.ts';
 import { isClusterManaged, applyClusterMembership } from '../drivers/manual-cluster.ts';
@@ -100,6 +101,8 @@ export interface Status {
   readonly restoring?: string;
   /** The snapshot whose save left the guests suspended. */
   readonly saving?: string;
+  /** Set if a check or test has ended without restoring the lab. `healthy` is then false. */
+  readonly outstandingRestore?: OutstandingRestore;
   /** How to access a lab of the same name created by `sudo lab up` or, if the lab is absent, which labs exist. */
   readonly elsewhere?: string;
 }
@@ -112,7 +115,8 @@ export const readLabStatus = (
   session: Session,
 ): Promise<{ readonly lab: Lab; readonly status: Status; readonly exists: boolean }> =>
   withExistingLabContext(session, async (context) => {
-    const status = await collectStatus(context);
+    const [found, outstandingRestore] = await Promise.all([collectStatus(context), readOutstandingRestore(context)]);
+    const status = outstandingRestore ? { ...found, healthy: false, outstandingRestore } : found;
     const hasGuests = status.guests.some(({ domain }) => domain !== 'absent');
     return { lab: context.lab, status, exists: hasGuests || !(await isLabMissing(context)) };
   });

@@ -15,6 +15,7 @@ import { isLabAbsent } from '../context/lab-not-found.ts';
 import { checkMachineAfterPlan } from '../context/machine-checks.ts';
 import { pullAndPinOciImages } from '../context/oci-images.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
+import { findOutstandingRestoreError } from '../context/outstanding-restore.ts';
 import { assertEditsApplicable } from '../context/applicable-edits.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../context/run.ts';
 import { confirmDirectory } from '../context/sandbox-directory.ts';
@@ -54,6 +55,7 @@ export interface ProvisionOptions extends CommonRunOptions {
 
 /**
  * Creates the lab, or whichever parts of it are missing.
+ * @throws OutstandingRestoreError after the run, since a restore may need the guests that it starts or creates
  * @throws any error from `runChapters`
  */
 export async function provisionLab(
@@ -87,13 +89,28 @@ export async function provisionLab(
       mayRerunSteps: !without,
       mayBeAbsent: true,
     });
-    if (!unmet) return { lab, steps: await running };
+    if (!unmet) return { lab, steps: await reportOutstandingRestore(context, running) };
     // The dry run still shows the chapters and their failures, but ends like the real run.
     await running.catch((error: unknown) => {
       if (!(error instanceof RunFailedError)) throw error;
     });
     throw invalidInput('--only', unmet.message, unmet.hint);
   });
+}
+
+/**
+ * Awaits a run, which must not count as a success while the guests have the changes of an aborted experiment.
+ * @throws OutstandingRestoreError
+ */
+async function reportOutstandingRestore<T>(context: LabContext, running: Promise<T>): Promise<T> {
+  const result = await running.catch(async (error: unknown) => {
+    const cause = error instanceof RunFailedError && (await findOutstandingRestoreError(context));
+    if (cause) emitNotice(context.session, cause.explain(String));
+    throw error;
+  });
+  const outstanding = await findOutstandingRestoreError(context);
+  if (outstanding) throw outstanding;
+  return result;
 }
 
 /** Whether the lab exists in a stopped sandbox, which a dry run cannot inspect. A real run has started it by now. */

@@ -1,4 +1,3 @@
-import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { withRecordCreatorStep } from '../../recipes/runs/up.ts';
@@ -20,6 +19,7 @@ import { listSandboxHosts, type SandboxPaths } from '../sandbox/host/paths.ts';
 import { readImageTagDigests } from '../sandbox/host/container-rootfs.ts';
 import { getLabStateDirectory } from '../sandbox/machines.ts';
 import { readAppliedLabFile, resolveAppliedLab, selectExistingLab } from './applied-lab.ts';
+import { type ExperimentClaim, lockHosts } from './lab-lock.ts';
 import { explainErrorIfLabAbsent } from './lab-not-found.ts';
 import { explainErrorIfSandboxStopped } from './stopped-sandbox.ts';
 import { assertHostsSupportLab, selectHostProvider } from './places/select-provider.ts';
@@ -27,14 +27,7 @@ import type { HostProvider, UnreachableHosts } from './places/host-provider.ts';
 import { buildSandboxedLabChapters } from './places/sandbox.ts';
 import { readGuestsAndHostAddresses } from './read-hosts.ts';
 import { confirmDirectory } from './sandbox-directory.ts';
-import {
-  assertNotInterrupted,
-  emitNotice,
-  type ResolvedSession,
-  toQuietSession,
-  type Session,
-  awaitWithProgress,
-} from './session.ts';
+import { assertNotInterrupted, emitNotice, type ResolvedSession, toQuietSession, type Session } from './session.ts';
 import { assertSandboxCanStart, assertSandboxWithinLimits } from './machine-checks.ts';
 
 /** A lab resolved against the current state of its hosts, with open connections to them. */
@@ -70,7 +63,7 @@ export interface LabContext {
    * Acquires the lab lock. Later calls return the same lock until it is released.
    * @throws LockHeldError if another run holds it
    */
-  readonly takeLock: () => Promise<Lock>;
+  readonly takeLock: (experiment?: ExperimentClaim) => Promise<Lock>;
 }
 
 export interface OpenContextOptions {
@@ -214,8 +207,20 @@ async function probeHosts(
     ? [machine.name]
     : lab.hosts.map(({ name }) => name).filter((name) => !unreachableHosts.has(name));
   let heldLock: Promise<Lock> | undefined;
-  const acquireLock = () => lockHosts(session, hosts, locked, lock, () => (heldLock = undefined));
-  const takeLock = () => (heldLock ??= confirmWrites().then(acquireLock));
+  async function acquireLock(experiment?: ExperimentClaim): Promise<Lock> {
+    await confirmWrites();
+    const acquired = await lockHosts(session, { hosts, names: locked, path: lock }, experiment);
+    const release: Lock['release'] = (gone) => {
+      heldLock = undefined;
+      return acquired.release(gone);
+    };
+    return { ...acquired, release };
+  }
+  const takeLock = (experiment?: ExperimentClaim) =>
+    (heldLock ??= acquireLock(experiment).catch((error: unknown) => {
+      heldLock = undefined;
+      throw error;
+    }));
   if (options.locked) await takeLock();
   return {
     sandbox,
@@ -269,26 +274,6 @@ async function findPoweredOffHosts(hosts: HostPool, lab: Lab): Promise<Unreachab
   };
   await Promise.all(lab.hosts.map(read));
   return off;
-}
-
-async function lockHosts(
-  session: Session,
-  hosts: HostPool,
-  names: readonly HostName[],
-  path: string,
-  onRelease: () => void,
-) {
-  const owner = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
-  const onWait = (message: string) => emitNotice(session, message);
-  const acquiring = Promise.all(names.map((name) => hosts.lock(name, path, owner, onWait)));
-  const locks = await awaitWithProgress(session, () => 'acquiring the lab lock', acquiring);
-  return {
-    onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
-    async release(gone) {
-      onRelease();
-      await Promise.all(locks.map((lock) => lock.release(gone)));
-    },
-  } satisfies Lock;
 }
 
 /**

@@ -16,6 +16,7 @@ import { groupStepFailures } from '../model/failures.ts';
 import { canSandboxUseKvm } from '../steps/kvm-access.ts';
 import type { LabContext } from './context.ts';
 import { createStallOptions, addRootCauseToEvidence, explainStepFailure } from './diagnosis.ts';
+import { findBlockingHolder } from './lab-lock.ts';
 import { assertLabExists } from './lab-not-found.ts';
 import { simulateFreshSandbox } from './places/sandbox.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from './confirm.ts';
@@ -231,13 +232,14 @@ export interface ActiveRun extends Partial<UnfinishedRun> {
   readonly who: string;
 }
 
-/** Returns the run that holds the lab lock, or undefined if the lab is not locked. */
+/** Returns the run that holds the lab lock, if any. An experiment does not count for its own clients and tests. */
 export async function readActiveRun(context: LabContext): Promise<ActiveRun | undefined> {
-  const { lab, sandbox, unreachableHosts, hosts, journal, lock } = context;
-  const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
-  const who = await hosts.lockHolder(sandbox ? sandbox.machine.name : host.name, lock);
-  if (who === undefined) return undefined;
-  const lastRun = await journal.findUnfinishedRun();
+  const holder = await findBlockingHolder(context);
+  if (!holder) return undefined;
+  const { who, admits } = holder;
+  // An experiment names itself, whereas the journal would name one of its runs.
+  if (admits.length > 0) return { who };
+  const lastRun = await context.journal.findUnfinishedRun();
   // The journal is local, so its last entry is from an older run if the lock holder is on another machine or is
   // still planning.
   const isHolder = lastRun !== undefined && lastRun.at > (who.split('since ')[1] ?? '');

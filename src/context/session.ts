@@ -82,6 +82,13 @@ export interface Session extends LabSelector, HostAccessOptions {
   readonly broken?: AbortSignal;
   /** The argv that starts `lab`. It is made available on the PATH of the user's tests and clients. */
   readonly program?: readonly string[];
+  /** Set while this process holds the lab's lock for an experiment (hold-lab-lock.ts). */
+  readonly heldLock?: {
+    /** The tokens of the enclosing experiments, followed by this one's. */
+    readonly tokens: readonly string[];
+    /** Aborted if the lock is lost, with the error to report. */
+    readonly lost: AbortSignal;
+  };
 }
 
 /** A session whose options have been resolved to a specific lab. */

@@ -100,9 +100,15 @@ export class HostConnectionPool implements HostPool {
     await this.#hosts.get(name)?.close();
   }
 
-  async lock(name: HostName, path: string, owner: string, onWait: (message: string) => void): Promise<Lock> {
+  async lock(
+    name: HostName,
+    path: string,
+    owner: string,
+    onWait: (message: string) => void,
+    keys?: readonly string[],
+  ): Promise<Lock> {
     const host = this.host(name);
-    const lock = host.channel().then((channel) => acquireHostLock(channel, name, { path, owner, onWait }));
+    const lock = host.channel().then((channel) => acquireHostLock(channel, name, { path, owner, onWait, keys }));
     this.#locks.push(lock);
     const end = this.#observe?.(name, `flock ${path}`);
     const held = await lock.finally(() => end?.({ stderr: '' }));

@@ -1,11 +1,13 @@
 #!/bin/sh
-# Usage: lock.sh LOCK WORK_LOCK OWNER SECONDS [HEARTBEAT_TIMEOUT]
+# Usage: lock.sh LOCK WORK_LOCK OWNER SECONDS [HEARTBEAT_TIMEOUT [KEYS]]
 # Acquires a lab's lock and holds it until stdin closes, so the lock is released when lab exits or disconnects.
 #   LOCK (fd 9)        the file that one run holds an exclusive flock(1) on. It contains OWNER, for other runs to show.
 #   WORK_LOCK (fd 8)   the file that each running command holds a shared lock on (work-lock.ts). A command can outlive a
 #                      killed run, so the next run waits up to SECONDS for it. The file contains the heartbeat count.
 # With HEARTBEAT_TIMEOUT, lab sends a line every second, and the lock expires after that many seconds without one.
 # TCP alone would take 15 minutes to 2 hours to notice that lab is gone.
+# An experiment, such as `lab check`, holds LOCK across many runs. Its OWNER has lines of the form `admits KEY`, and a
+# run that has one of those in KEYS (separated by spaces) acquires LOCK.inner instead. Experiments can be nested.
 #
 # The script prints these lines for lab:
 #   held      the lock has been acquired
@@ -14,7 +16,7 @@
 #   alive     this script's own heartbeat
 # lab sends `gone` after `lab destroy`, to have the lock files removed.
 # Exit codes: 44 if another run holds the lock, 45 if WORK_LOCK is still busy after SECONDS.
-lock=$1 work_lock=$2 owner=$3 seconds=$4 heartbeat_timeout=$5
+lock=$1 work_lock=$2 owner=$3 seconds=$4 heartbeat_timeout=$5 keys=$6
 
 # Kills the SSH connection that started process $1, whose parent then has a title like `sshd: ada@notty`. Errors are
 # discarded because the process may have exited.
@@ -75,14 +77,31 @@ wait_for_stalled_holder() {
   return 1
 }
 
+is_admitted() {
+  for key in $keys; do
+    case $(cat "$lock") in *"admits $key"*) return 0 ;; esac
+  done
+  return 1
+}
+
 [ -d "${lock%/*}" ] || mkdir -p "${lock%/*}" || exit 1
 # Restrict the files to their owner: read access is enough to take a flock.
 umask 077
 exec 9>> "$lock" || exit 1
+while ! flock -n 9 && is_admitted; do
+  lock=$lock.inner
+  exec 9>> "$lock" || exit 1
+done
 flock -n 9 || wait_for_stalled_holder || { cat "$lock"; exit 44; }
 # The previous holder may have deleted the file after it was opened here, in which case the lock protects nothing.
 # shellcheck disable=SC3013 # dash and bash have -ef.
 [ /proc/self/fd/9 -ef "$lock" ] || exit 44
+# A run may outlive the experiment that admitted it. If both were killed, it needs a moment to release its lock.
+for inner in "$lock".inner*; do
+  [ -e "$inner" ] || continue
+  flock -w 2 7 7>> "$inner" || { cat "$inner"; exit 44; }
+  rm -f "$inner"
+done
 printf '%s' "$owner" > "$lock"
 # Do not open this earlier: kill_unresponsive_run takes any process that has it open for one of its run's commands.
 exec 8>> "$work_lock" || exit 1
@@ -109,4 +128,10 @@ while receive; do
     ;;
   esac
 done
-: > "$lock"
+# An admitted `lab destroy` deletes the file, and another run may have created it again.
+# shellcheck disable=SC3013 # dash and bash have -ef.
+[ /proc/self/fd/9 -ef "$lock" ] || exit 0
+case $lock in
+  *.inner) rm -f "$lock" ;;
+  *) : > "$lock" ;;
+esac

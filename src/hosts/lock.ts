@@ -4,7 +4,7 @@ import { LockHeldError, LabError, UnreachableError } from '../model/errors.ts';
 import { formatHostName, type Lock } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { HostChannel } from './channel.ts';
-import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
+import { refChildProcess, unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import type { Scriptlet } from './scriptlets.ts';
 import sendHeartbeatsScript from './send-heartbeats.sh';
@@ -25,12 +25,34 @@ const replyTimeoutSeconds = 20;
 export const createLockLostError = () =>
   new LabError('lost the lock on the lab; another run may now hold it', 'rerun the command');
 
+export const createLockHeldError = (who: string) =>
+  new LockHeldError(`the lab is locked by another run: ${who}`, 'wait for that run to finish, or stop it');
+
+/** The contents of a lock file. */
+export interface LockOwner {
+  /** For example, `lab check by root@ayanami, pid 4711, since 2026-12-20T19:13:49.664Z`. */
+  readonly who: string;
+  /** The keys of the runs that may take the inner lock (lock.sh). Empty unless the holder is an experiment. */
+  readonly admits: readonly string[];
+}
+
+const admitsSeparator = '\nadmits ';
+
+export const formatLockOwner = ({ who, admits }: LockOwner): string => [who, ...admits].join(admitsSeparator);
+
+export function parseLockOwner(text: string): LockOwner {
+  const [who = '', ...admits] = text.split(admitsSeparator);
+  return { who, admits };
+}
+
 export interface LockRequest {
   readonly path: string;
   /** Written to the lock file so that other runs can identify the holder. */
   readonly owner: string;
   /** Called when waiting for a killed run's command to finish, or for an unresponsive run's lock to expire. */
   readonly onWait: (message: string) => void;
+  /** If the lock's holder admits one of these, the inner lock is acquired instead. */
+  readonly keys?: readonly string[];
 }
 
 /** Reads who holds a lock. The holder is the process that has the lock file open as descriptor 9 (lock.sh). */
@@ -50,10 +72,10 @@ export const lockHolderScriptlet = (path: string): Scriptlet<string | undefined>
 export async function acquireHostLock(
   channel: HostChannel,
   host: string,
-  { path, owner, onWait }: LockRequest,
+  { path, owner, onWait, keys = [] }: LockRequest,
 ): Promise<Lock> {
-  const seconds = [leftoverTimeoutSeconds, ...(channel.mayStall ? [heartbeatTimeoutSeconds] : [])].map(String);
-  const argv = channel.wrap(sh(lockScript, path, getWorkLockPath(path), owner, ...seconds));
+  const seconds = [leftoverTimeoutSeconds, channel.mayStall ? heartbeatTimeoutSeconds : ''].map(String);
+  const argv = channel.wrap(sh(lockScript, path, getWorkLockPath(path), owner, ...seconds, keys.join(' ')));
   const holder = startProgram(argv, { buffer: true });
   const lines = createInterface({ input: holder.stdout });
   if (channel.mayStall) {
@@ -77,11 +99,7 @@ export async function acquireHostLock(
   if (result !== 'held') {
     const { exitCode, stdout, stderr } = result;
     const currentOwner = stdout.replace(/^(silent|alive)$/gm, '').trim() || 'owner unknown';
-    if (exitCode === 44)
-      throw new LockHeldError(
-        `the lab is locked by another run: ${currentOwner}`,
-        'wait for that run to finish, or stop it',
-      );
+    if (exitCode === 44) throw createLockHeldError(parseLockOwner(currentOwner).who);
     if (exitCode === 45)
       throw new LockHeldError(leftover, `to find the command, run: ps axfww | grep -A 8 ${getWorkLockPath(path)}`);
     if (result.isTerminated) throw new UnreachableError(host, `no response for ${replyTimeoutSeconds} s`);
@@ -89,11 +107,14 @@ export async function acquireHostLock(
     if (exitCode !== 1) throw createSshError(host, stderr, exitCode);
     throw new LabError(`on ${host}: cannot acquire lock ${path}: ${stderr.trim()}`);
   }
+  // A held lock must not keep the process alive: `useLab` releases its lock when nothing else is left to do.
+  unrefChildProcess(holder);
   let isReleased = false;
   return {
     onLost: (lost) => void holder.then(() => isReleased || lost()),
     async release(deleteFiles = false) {
       isReleased = true;
+      refChildProcess(holder);
       holder.stdin.end(deleteFiles ? 'gone\n' : '');
       await holder;
     },
@@ -116,7 +137,7 @@ function startHeartbeat(input: Writable, replies: Interface, onTimeout: () => vo
   const timer = setInterval(() => {
     ticks++;
     if (ticks === replyTimeoutSeconds) onTimeout();
-  }, 1000);
+  }, 1000).unref();
   return () => {
     clearInterval(timer);
     sender.stdin.destroy();

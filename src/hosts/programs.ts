@@ -42,6 +42,12 @@ export function unrefChildProcess({ nodeChildProcess: child }: AnyProgram): void
   for (const stream of child.stdio) (stream as Socket | null)?.unref();
 }
 
+/** Undoes `unrefChildProcess`. */
+export function refChildProcess({ nodeChildProcess: child }: AnyProgram): void {
+  child.ref();
+  for (const stream of child.stdio) (stream as Socket | null)?.ref();
+}
+
 /** Signals a process that lab started, along with its local children. */
 export function killProcessGroup(pid: number | undefined, signal: NodeJS.Signals = 'SIGTERM'): void {
   try {

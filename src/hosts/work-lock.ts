@@ -3,6 +3,9 @@ import type { Argv } from '../model/host.ts';
 /** Returns the path of the work lock that belongs to a lab's lock file (lock.sh). */
 export const getWorkLockPath = (lockFile: string): string => `${lockFile}.work`;
 
+/** Returns the path of the lock that the runs inside an experiment take, while the experiment holds `lockFile`. */
+export const getInnerLockPath = (lockFile: string): string => `${lockFile}.inner`;
+
 /**
  * Runs the command $@ while holding a shared lock on the file $0.
  * The command does not inherit the lock's descriptor, or any daemon it started would keep the lock. The shell waits

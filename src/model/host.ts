@@ -132,9 +132,16 @@ export interface HostPool {
   /**
    * Acquires a kernel lock on a file on a host and writes `owner` to the file.
    * @param onWait - called if a command left over from a killed run must finish first
+   * @param keys - if the holder admits one of these, its inner lock is acquired instead (hosts/lock.sh)
    * @throws LockHeldError if another run holds the lock; the message identifies that run
    */
-  lock(name: HostName, path: string, owner: string, onWait: (message: string) => void): Promise<Lock>;
+  lock(
+    name: HostName,
+    path: string,
+    owner: string,
+    onWait: (message: string) => void,
+    keys?: readonly string[],
+  ): Promise<Lock>;
   /** Returns the `owner` text written by the lock's holder, or undefined if the lock is free. */
   lockHolder(name: HostName, path: string): Promise<string | undefined>;
   /** Cancels the running commands and fails the reads in flight. Later ones work as usual. */

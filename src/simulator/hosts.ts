@@ -59,9 +59,15 @@ export class SimulatedHosts implements HostPool {
   async forget(): Promise<void> {}
 
   /** Locks the file in the machine's tree with a real kernel lock. */
-  async lock(name: HostName, path: string, owner: string, onWait: (message: string) => void): Promise<Lock> {
+  async lock(
+    name: HostName,
+    path: string,
+    owner: string,
+    onWait: (message: string) => void,
+    keys?: readonly string[],
+  ): Promise<Lock> {
     const { acquireHostLock } = await import('../hosts/lock.ts');
-    const lock = acquireHostLock(localChannel, name, { path: this.#lockFile(name, path), owner, onWait });
+    const lock = acquireHostLock(localChannel, name, { path: this.#lockFile(name, path), owner, onWait, keys });
     this.#locks.push(lock);
     return lock;
   }

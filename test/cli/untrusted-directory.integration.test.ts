@@ -212,7 +212,7 @@ describe('an approved directory', () => {
   test('serves worker clusters, which cannot prompt, without blocking the primary cluster', async () => {
     const { directory, session, plant, lock } = createProject();
     vi.spyOn(process, 'availableMemory').mockReturnValueOnce(2 ** 40);
-    const [worker] = await confirmTestsAndPickWorkers(session, { yes: true }, () => 2);
+    const [worker] = await confirmTestsAndPickWorkers(session, true, () => 2);
     const workerBox = 'state/lab/demo/jobs/2/lab/demo/box';
     plant(`${workerBox}/layers/0`);
     plant(`cache/lab/${unusedImage}/digest`);

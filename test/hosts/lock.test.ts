@@ -30,6 +30,22 @@ test('the lock is exclusive, identifies its holder and is free once released', a
   expect(fs.existsSync(at('run'))).toBe(false);
 });
 
+test('admitted runs take turns, and one that outlives the holder still keeps others out', async () => {
+  const lockAs = (owner: string, keys?: readonly string[]) =>
+    open().lock('dom0', at('run/lab.lock'), owner, () => {}, keys);
+  const check = await lockAs('a check\nadmits k1');
+  await expect(lockAs('a stranger', ['k2'])).rejects.toThrow(/another run: a check$/);
+  const client = await lockAs('a client', ['k2', 'k1']);
+  await expect(lockAs('another client', ['k1'])).rejects.toThrow(/another run: a client$/);
+
+  await check.release();
+
+  await expect(lockAs('a stranger')).rejects.toThrow(/another run: a client$/);
+  await client.release();
+  await (await lockAs('a stranger')).release(true);
+  expect(fs.existsSync(at('run'))).toBe(false);
+});
+
 test('other users cannot open the lock files', async () => {
   fs.mkdirSync(at('run'));
   await lock(open());

@@ -38,8 +38,8 @@ describe('hosts/write-file.sh', () => {
 });
 
 describe('hosts/lock.sh', () => {
-  const acquire = (path: string, owner: string) =>
-    acquireHostLock({ ...channel, mayStall: true }, 'dom0', { path, owner, onWait: () => {} });
+  const acquire = (path: string, owner: string, keys?: readonly string[]) =>
+    acquireHostLock({ ...channel, mayStall: true }, 'dom0', { path, owner, keys, onWait: () => {} });
 
   test('a run that sends heartbeats keeps its lock, and lab destroy removes the files', async () => {
     const path = join(createTempDirectory(), 'run/lab.lock');
@@ -50,6 +50,18 @@ describe('hosts/lock.sh', () => {
 
     await lock.release(true);
     expect(existsSync(path)).toBe(false);
+  });
+
+  test('an admitted run takes the inner lock, and keeps others out after the holder has left', async () => {
+    const path = join(createTempDirectory(), 'lab.lock');
+    const outer = await acquire(path, 'first\nadmits key');
+    const inner = await acquire(path, 'second', ['key']);
+    await outer.release();
+
+    await expect(acquire(path, 'third')).rejects.toThrow('another run: second');
+
+    await inner.release();
+    expect(existsSync(`${path}.inner`)).toBe(false);
   });
 
   test('the lock of a run that has gone silent expires', async () => {

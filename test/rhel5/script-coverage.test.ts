@@ -8,7 +8,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'runs on the machine that runs lab': [
     'cli/',
     'experiment/programs/',
-    'experiment/run/hold-test-lock.sh',
+    'experiment/run/clean-up-on-exit.sh',
     'experiment/run/kill-marked-processes.sh',
     'hosts/filter-login-output.sh',
     'hosts/send-heartbeats.sh',

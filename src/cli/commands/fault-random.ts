@@ -44,7 +44,8 @@ Examples:
   lab fault random --faults 3 --seed 7
   lab fault random --write ./write.sh --read ./read.sh --for 5m --max-downtime 60s
 
-Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input.`),
+Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input;
+            4 the lab is locked by another run.`),
 )
   .name('random')
   .description('inject random faults and verify that resources fail over without losing writes')
@@ -63,7 +64,8 @@ When lab fault random fails, it generates a replay command for you.
 Examples:
   lab fault replay 'power @web' 'standby @web'
 
-Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input.`),
+Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input;
+            4 the lab is locked by another run.`),
 )
   .name('replay')
   .description('inject the given faults in order and run the same checks as lab fault random')

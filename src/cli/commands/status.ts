@@ -1,4 +1,5 @@
 import { addLabSelectionFlags, appendLabSelectionFlags } from '../../context/session.ts';
+import { describeOutstandingRestore } from '../../context/outstanding-restore.ts';
 import { describeActiveRun } from '../../context/run.ts';
 import { readLabStatus, type Status } from '../../api/status.ts';
 import { isClusterManaged } from '../../drivers/manual-cluster.ts';
@@ -11,18 +12,21 @@ import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '..
 import { createTerminalSession } from '../session.ts';
 import { formatTable, joinWithAnd } from '../../util/text.ts';
 
-export const command = createLabCliCommand('\nExits with 1 if the lab does not exist.')
+export const command = createLabCliCommand(
+  '\nExits with 1 if the lab does not exist, or if a check or test has left its restore outstanding.',
+)
   .addOption(createJsonOption())
   .action(async (options: CommonCliOptions) => {
     const { status, lab, exists } = await readLabStatus(createTerminalSession(options));
     if (options.json) process.stdout.write(`${JSON.stringify(status)}\n`);
     else process.stdout.write(wrapMessage(formatStatus(status, lab, options), process.stdout));
-    if (!exists && !status.activeRun) process.exitCode = 1;
+    if ((!exists && !status.activeRun) || status.outstandingRestore) process.exitCode = 1;
   });
 
 /** Says if the cluster is unhealthy, and how to fix each problem. Omits the fixes during a fault or another run. */
 function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
   const { guests, problems = [], faults, activeRun, unfinished, restoring, saving } = status;
+  if (status.outstandingRestore) return [];
   const verdict = status.healthy === false ? ['the cluster is not healthy'] : [];
   if (faults || activeRun || unfinished || restoring || saving) return verdict;
   const offline = guests.filter(({ node }) => node === 'offline').map(({ name }) => name);
@@ -77,6 +81,7 @@ function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): st
     ...(activeRun ? [describeActiveRun(activeRun)] : []),
     ...(unfinished ? [formatUnfinished(unfinished)] : []),
     ...formatUnfinishedSnapshot(status, selection),
+    ...formatOutstandingRestore(status, selection),
     '',
   ].join('\n');
 }
@@ -85,6 +90,12 @@ function formatUnfinishedSnapshot({ restoring, saving }: Status, selection: Comm
   const up = localizeCommands(appendLabSelectionFlags('lab up', selection));
   if (restoring) return [`snapshot "${restoring}" is only partially restored; to finish restoring it, run: ${up}`];
   return saving ? [`${describeUnfinishedSave(saving)}; to resume them, run: ${up}`] : [];
+}
+
+function formatOutstandingRestore({ outstandingRestore }: Status, selection: CommonCliOptions): readonly string[] {
+  if (!outstandingRestore) return [];
+  const { message, hint } = describeOutstandingRestore(outstandingRestore, selection);
+  return [message, `  ${localizeCommands(hint)}`];
 }
 
 function formatDegraded(guest: string, selection: CommonCliOptions): string {

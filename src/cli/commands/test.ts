@@ -39,8 +39,8 @@ interface Options
 
 export const command = addClientOptions(
   createLabCliCommand(`
-Before each test, the cluster is reset to its state after lab up, discarding any later changes in
-the guests. In an interactive session, you are asked to confirm first.
+Before each test, the cluster is reset to its state after lab up. Your own changes in the guests are
+saved in a snapshot first, and restored when the tests have finished.
 
 Tests can reach the guests by name and have lab, ssh and scp on their PATH. LAB_GUESTS and
 LAB_ADDRESSES list the guests' names and addresses. Each test's report is written to
@@ -79,23 +79,20 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 invalid input; 3 the cluster 
       .conflicts('keep'),
   )
   .option('--shard <N/M>', 'split the tests into M shards and run shard N, e.g. 2/5', parseShardOption)
-  .option('--keep', 'stop at the first failure and keep the cluster for debugging')
-  .option('-y, --yes', 'do not prompt before resetting the guests or using files from outside the project')
+  .option('--keep', 'stop at the first failure and keep the cluster for debugging, without restoring it')
+  .option('-y, --yes', 'approve the prompts of lab up, such as for using files from outside the project')
   .option('--junit <FILE>', 'also write the results as JUnit XML')
   .option(
     '--record <NAME>',
     'for external test runners: reset the cluster, print "ready", then record cluster events until stdin is closed',
   )
   .action(async (tests: readonly string[], options: Options) => {
-    // Reserve stdout for the results, and prompt only if there is a terminal.
+    // Reserve stdout for the results.
     const session = createTerminalSession({ ...options, mayBeNew: true }, { steps: process.stderr });
-    const testOptions = { ...options, asks: process.stdin.isTTY };
     if (options.record !== undefined) {
-      await confirmTestsAndPickWorkers(session, testOptions);
-      return saveLogsOnStartFailure(
-        session,
-        recordExternalTest(session, options.record, recordStdinEvents, options.yes),
-      );
+      await confirmTestsAndPickWorkers(session, options.yes);
+      const recording = { command: 'lab test --record', runnerPid: process.ppid, yes: options.yes };
+      return saveLogsOnStartFailure(session, recordExternalTest(session, options.record, recordStdinEvents, recording));
     }
     const { tests: paths, others } =
       tests.length > 0 ? { tests, others: [] } : discoverTests(findTestDirectory(session));
@@ -108,9 +105,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 invalid input; 3 the cluster 
           options,
         ),
       );
-    const running = session.runInterruptibly(() =>
-      runTests(session, paths, { ...testOptions, ...view, getRerunCommand }),
-    );
+    const running = session.runInterruptibly(() => runTests(session, paths, { ...options, ...view, getRerunCommand }));
     if (!(await saveLogsOnStartFailure(session, running))) process.exitCode = 1;
   });
 

@@ -4,6 +4,7 @@ import {
   cloneClusterToWorker,
   startWorkerSandbox,
   removeWorkerClusters,
+  shareLabLock,
 } from '../run/worker-clusters.ts';
 import { type SharedCheckState, CheckRun, type CheckListener, type CheckRunEvent } from './check-run.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
@@ -11,7 +12,6 @@ import { withLabContext } from '../../context/context.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
 import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
-import { LabCheckpoint } from '../run/checkpoint.ts';
 
 /** How to run a part of `lab check` on a copy of the cluster. */
 interface ClusterCopy extends Pick<Experiment, 'name' | 'parent' | 'isRecordOnly'> {
@@ -28,19 +28,20 @@ interface ClusterCopy extends Pick<Experiment, 'name' | 'parent' | 'isRecordOnly
  */
 export async function runOnClusterCopy(
   main: CheckRun,
-  { worker, mustBeHealthy, listener, shared, ...experiment }: ClusterCopy,
+  { worker: allocated, mustBeHealthy, listener, shared, ...experiment }: ClusterCopy,
   work: (copy: CheckRun) => Promise<void>,
 ): Promise<ExperimentResult> {
-  const snapshot = assertDefined(main.checkpoint, 'a snapshot').name;
+  const checkpoint = assertDefined(main.checkpoint, 'a snapshot');
+  const worker = shareLabLock(allocated, main.tested.context.session);
   try {
-    await cloneClusterToWorker(main.tested.context, worker, snapshot);
+    await cloneClusterToWorker(main.tested.context, worker, checkpoint.name);
     await startWorkerSandbox(worker);
     return await withLabContext(worker.session, async (context) => {
       const tested = main.tested.forCopy(context);
-      await new LabCheckpoint(tested, snapshot, mustBeHealthy).restore();
+      await checkpoint.forCopy(tested, mustBeHealthy).restore();
       const scenario = (runner: ExperimentRunner) => {
         const copy = new CheckRun(tested, runner, main.options, listener, shared);
-        copy.checkpoint = new LabCheckpoint(tested, snapshot);
+        copy.checkpoint = checkpoint.forCopy(tested);
         return work(copy);
       };
       const result = await runExperiment(createTestbed(context), { ...experiment, scenario });

@@ -2,7 +2,7 @@ import type { Session } from '../../context/session.ts';
 import { type LabCheckOptions, validateCheckOptions } from './check-options.ts';
 import { type LabCheckSummary, ResultCollector } from './result-collector.ts';
 import { SharedCheckState } from './check-run.ts';
-import { confirmAndLockLab, startLab, openTestedCluster, assertFailoverEnabled } from './start-lab.ts';
+import { withConfirmedLab, startLab, openTestedCluster, assertFailoverEnabled } from './start-lab.ts';
 import { withLabContext } from '../../context/context.ts';
 import { selectResources, selectTestableResources } from './select-resources.ts';
 import { resolveMeasurement } from '../run/measurement.ts';
@@ -32,11 +32,9 @@ export async function runLabCheck(session: Session, given: LabCheckOptions): Pro
   const options = validateCheckOptions(session, given);
   const shared = new SharedCheckState();
   const results = new ResultCollector(options, shared);
-  let unlock: (() => void) | undefined;
-  try {
-    unlock = await confirmAndLockLab(session, options, shared);
-    const upError = await startLab(session, options.yes);
-    return await withLabContext(session, async (context) => {
+  async function runPhases(locked: Session): Promise<LabCheckSummary> {
+    const upError = await startLab(locked, options.yes);
+    return withLabContext(locked, async (context) => {
       const tested = await openTestedCluster(context, upError);
       const selection = selectResources(tested.resources, options.resources);
       await assertFailoverEnabled(tested);
@@ -64,10 +62,11 @@ export async function runLabCheck(session: Session, given: LabCheckOptions): Pro
       });
       return results.finish(ending);
     });
+  }
+  try {
+    return await withConfirmedLab(session, options, shared, runPhases);
   } catch (error) {
     results.abort(error);
     throw error;
-  } finally {
-    unlock?.();
   }
 }

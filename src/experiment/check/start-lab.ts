@@ -1,5 +1,6 @@
 import { provisionLab } from '../../api/up.ts';
 import { type LabContext, withLabContext } from '../../context/context.ts';
+import { findOutstandingRestoreError } from '../../context/outstanding-restore.ts';
 import type { Session } from '../../context/session.ts';
 import { ClusterStartError, isExpectedFailure, RunFailedError, LabError } from '../../model/errors.ts';
 import { stepIds } from '../../model/ids.ts';
@@ -10,7 +11,7 @@ import { canCreateCheckpoint } from '../run/checkpoint.ts';
 import { confirmDangerousCommand } from '../../context/confirm.ts';
 import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
-import { lockLabAndWorkers } from '../run/worker-clusters.ts';
+import { withLabAndWorkers } from '../run/worker-clusters.ts';
 
 const command = 'lab check';
 
@@ -32,17 +33,25 @@ async function confirmDestructiveCheck(context: LabContext, { yes }: LabCheckOpt
 }
 
 /**
- * Gets the user's approval, and reserves the lab and its worker clusters.
- * @returns a function that releases the lock
+ * Gets the user's approval, then runs `work` while holding the lab's lock.
  * @throws DeclinedError, InvalidInputError, LockHeldError
  */
-export async function confirmAndLockLab(session: Session, options: LabCheckOptions, shared: SharedCheckState) {
+export async function withConfirmedLab<T>(
+  session: Session,
+  options: LabCheckOptions,
+  shared: SharedCheckState,
+  work: (locked: Session) => Promise<T>,
+): Promise<T> {
   await withLabContext(session, async (context) => {
     shared.workers = listPossibleWorkers(context, options.jobs);
     shared.fixTestLab = getFixTestLab(context);
     await confirmDestructiveCheck(context, options);
+    // `lab up` would report this too, but only after its repairs.
+    const outstanding = await findOutstandingRestoreError(context);
+    if (outstanding) throw new ClusterStartError(outstanding.message, outstanding.hint);
   });
-  return lockLabAndWorkers(session, shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers);
+  const workers = shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers;
+  return withLabAndWorkers(session, { command, yes: options.yes, workers }, work);
 }
 
 /**

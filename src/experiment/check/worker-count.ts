@@ -9,7 +9,7 @@ import { invalidInput } from '../../model/errors.ts';
 import { pluralize } from '../../util/text.ts';
 import { countSandboxesWithinLimits } from '../../sandbox/host/user-limits.ts';
 import { getParentDirectory } from '../../steps/ownership.ts';
-import { isInsideLabTest } from '../run/test-lock.ts';
+import { isInsideLabTest } from '../run/test-processes.ts';
 import { canCloneRunningCluster, type WorkerCluster, allocateWorkerClusters } from '../run/worker-clusters.ts';
 import type { CheckRun } from './check-run.ts';
 import { runToExit } from '../../util/run-or-throw.ts';

@@ -10,6 +10,7 @@ import { invalidInput, CommandFailedError, LabError, readIfReachable, RefusedErr
 import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
 import type { LabContext } from '../../context/context.ts';
+import { assertNoOtherExperiment } from '../../context/lab-lock.ts';
 import { assertLabOwnership } from '../../context/run.ts';
 import { appendLabSelectionFlags, awaitWithProgress } from '../../context/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
@@ -85,7 +86,7 @@ function toCliValue(value: FaultOptions[string]): string | true | undefined {
 /**
  * Injects the named fault.
  * @param args - the fault's positional arguments
- * @throws InvalidInputError
+ * @throws InvalidInputError, LockHeldError
  * @throws LabError if the injection fails
  */
 export async function injectFault(
@@ -104,6 +105,7 @@ export async function injectFault(
       'only the "panic" and "kill-process" faults work on this host',
     );
   await assertLabOwnership(context);
+  await assertNoOtherExperiment(context);
   await assertDomainsManaged(context, args);
   const options = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, toCliValue(value)]));
   // Unit names cannot contain commas, so the ID for molly,frederick includes only molly.
@@ -254,10 +256,11 @@ async function readActiveInstance(context: LabContext, resource: string): Promis
 /**
  * Clears all active faults.
  * @returns their descriptions, one per fault and host
- * @throws CommandFailedError
+ * @throws CommandFailedError, LockHeldError
  */
 export async function clearAllFaults(context: LabContext): Promise<readonly string[]> {
   await assertLabExists(context);
+  await assertNoOtherExperiment(context);
   const active = await readActiveFaults(context);
   for (const { host, unit, message } of active)
     await awaitWithProgress(

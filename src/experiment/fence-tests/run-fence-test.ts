@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { buildRejoinSteps, omitHealthChapter } from '../../../recipes/runs/parts.ts';
 import { buildUpChapters, type LabContext, withLabContext } from '../../context/context.ts';
 import { confirmDangerousCommand } from '../../context/confirm.ts';
+import { withLabLock } from '../../context/hold-lab-lock.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../../context/run.ts';
 import { emitNotice, type Session } from '../../context/session.ts';
 import { withStartedHosts } from '../../api/up.ts';
@@ -81,10 +82,10 @@ export function runLiveFenceTest(
     const lab = isManualCluster ? await readManualCluster(context.lab, readers) : filterLabToNodes(context.lab);
     const scenario = selectFenceScenario(lab, options, session);
     const { title, powersOff, survivor } = scenario;
-    const observer = new FenceTestObserver(lab, survivor, (name) => context.hosts.host(name));
+    const observe = ({ hosts }: LabContext) => new FenceTestObserver(lab, survivor, (name) => hosts.host(name));
     if (options.dryRun) {
       if (!isManualCluster) await assertLabUpToDate(context);
-      const chapter = faultChapter(observer, scenario, () => Promise.resolve(''));
+      const chapter = faultChapter(observe(context), scenario, () => Promise.resolve(''));
       await runChapters(context, [chapter], { dryRun: true, command: 'lab up' });
       return undefined;
     }
@@ -94,12 +95,16 @@ export function runLiveFenceTest(
       : `${title}? If the cluster has no other working link, a guest will be fenced.`;
     if (!options.yes) await confirmDangerousCommand(session, 'lab fence-test', question);
     options.onApproved?.();
-    await context.takeLock();
-    if (!isManualCluster) await assertLabUpToDate(context);
-    prepareReportsDirectory();
-    const delay = isManualCluster || options.direct ? undefined : describeFenceDelay(lab, scenario);
-    if (delay) emitNotice(session, delay);
-    return runFenceExperiment(context, observer, { ...scenario, isManualCluster }, options.command);
+    async function runLocked(locked: LabContext): Promise<FenceTestSummary> {
+      if (!isManualCluster) await assertLabUpToDate(locked);
+      prepareReportsDirectory();
+      const delay = isManualCluster || options.direct ? undefined : describeFenceDelay(lab, scenario);
+      if (delay) emitNotice(session, delay);
+      return runFenceExperiment(locked, observe(locked), { ...scenario, isManualCluster }, options.command);
+    }
+    // From here on, this context's connections would only count towards sshd's limit of ten sessions.
+    context.hosts.kill();
+    return withLabLock(session, { command: 'lab fence-test' }, (locked) => withLabContext(locked, runLocked));
   });
 }
 

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import type { LabContext } from '../../context/context.ts';
+import { listLockTokens, lockTokenVariable } from '../../context/lab-lock.ts';
 import { emitNotice, type ResolvedSession } from '../../context/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { startProgram } from '../../hosts/programs.ts';
@@ -136,6 +137,7 @@ export async function prepareTestEnvironment(
     PATH: `${directory}:${path}`,
     // Progress lines in a test's output would look like the reason for a later failure.
     LAB_NO_PROGRESS: '1',
+    [lockTokenVariable]: listLockTokens(session).join(' '),
     LAB_USER: getUsername(),
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
@@ -163,8 +165,10 @@ export async function writeClientLauncher(context: LabContext): Promise<string> 
   const { env, wrap, close } = await prepareTestEnvironment(context);
   close?.();
   const directory = getTestDirectory(context);
-  // The user's own variables may hold secrets, so the script inherits them instead.
-  const variables = Object.entries(env).filter(([name, value]) => value !== process.env[name]);
+  // The user's own variables may hold secrets, so the script inherits them instead. It outlives the lock.
+  const variables = Object.entries(env).filter(
+    ([name, value]) => value !== process.env[name] && name !== lockTokenVariable,
+  );
   const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
   const inEnv: Argv = ['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)];
   // lab's own tunnel does not outlive this command.

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type LabContext, withLabContext } from '../../context/context.ts';
 import { findUnmetFaultRequirement } from '../faults/inject.ts';
+import { withLabLock } from '../../context/hold-lab-lock.ts';
 import { assertLabExists } from '../../context/lab-not-found.ts';
 import { emitNotice, type Session } from '../../context/session.ts';
 import { getFaultByName } from '../faults/all.ts';
@@ -15,7 +16,7 @@ import { type LabCheckpoint, createCheckpoint } from '../run/checkpoint.ts';
 import { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { FaultCommandArgs } from '../run/run-fault-test.ts';
 import { shrinkFailingSequence } from './shrink.ts';
-import { isInsideLabTest } from '../run/test-lock.ts';
+import { isInsideLabTest } from '../run/test-processes.ts';
 import { readFileKind } from '../report/manifest.ts';
 import {
   type FaultSequenceResult,
@@ -136,20 +137,23 @@ export function replayFaults(
   });
 }
 
-function withTestedCluster<T>(
+async function withTestedCluster<T>(
   session: Session,
   command: string,
   options: ClientOptions,
   work: (target: SequenceTarget) => Promise<T>,
 ): Promise<T> {
-  return withLabContext(session, async (context: LabContext) => {
+  await withLabContext(session, async (context) => {
     // Report invalid clients before anything else.
     resolveClientConfig(context.lab, options);
     await assertLabExists(context);
+  });
+  async function openAndWork(context: LabContext): Promise<T> {
     const tested = await ClusterUnderTest.open(context, command);
     const measurement = resolveMeasurement(tested, options, await warnIfEmulated(context));
     return work({ tested, measurement, policy: await readPolicySettings(tested) });
-  });
+  }
+  return withLabLock(session, { command }, (locked) => withLabContext(locked, openAndWork));
 }
 
 /** Searches for a shorter sequence that still fails, restoring the cluster's initial state before each attempt. */

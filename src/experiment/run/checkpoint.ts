@@ -1,28 +1,22 @@
-import { appendLabSelectionFlags, emitNotice, toQuietSession } from '../../context/session.ts';
-import { canSnapshot, deleteSnapshot, restoreWithoutPrompt, saveSnapshot, listSnapshots } from '../../api/snapshot.ts';
+import { canSnapshot, restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
-import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import { type LabContext, toQuietContext } from '../../context/context.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
-
-/** The guests' files were restored, but the cluster did not become healthy. */
-export class UnhealthyAfterRestoreError extends LabError {}
+import {
+  SavedState,
+  type SavedStatePurpose,
+  throwUnhealthyAfterRestore,
+  UnhealthyAfterRestoreError,
+} from './saved-state.ts';
 
 /** After Ctrl-C, how long to wait for the restored cluster. It finishes starting without `lab`. */
 const interruptedWaitMs = 15_000;
 
 /** The upper limit on how long a cluster must stay healthy after a snapshot before it counts as recovered. */
 const maxSteadyAfterPauseMs = 15_000;
-
-const describeLeftoverSnapshot = (name: string) =>
-  [
-    `an aborted run left behind snapshot "${name}", which contains the lab's state from before that run`,
-    `  to restore it, run: lab snapshot restore ${name}`,
-    `  to delete it, run: lab snapshot delete ${name}`,
-  ].join('\n');
 
 /** Checks whether the lab can be snapshotted and restored without prompting. */
 export const canCreateCheckpoint = (context: LabContext): boolean =>
@@ -36,23 +30,17 @@ export const canCreateCheckpoint = (context: LabContext): boolean =>
  */
 export async function createCheckpoint(
   tested: ClusterUnderTest,
-  purpose: string,
+  purpose: SavedStatePurpose,
   isHealthy = true,
 ): Promise<LabCheckpoint | undefined> {
   const { context } = tested;
   if (!canCreateCheckpoint(context)) return undefined;
-  for (const { name } of await listSnapshots(context))
-    if (new RegExp(`^${purpose}-\\d{8}-\\d{6}$`).test(name))
-      emitNotice(context.session, describeLeftoverSnapshot(name));
-  const name = `${purpose}-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')}`;
   const startedAt = performance.now();
-  await saveSnapshot(toQuietContext(context), name);
+  const saved = await SavedState.save(context, purpose);
   const pausedMs = performance.now() - startedAt;
   // The guests were paused for the snapshot, so their connections may have dropped.
   await tested.observer.disconnect();
-  const checkpoint = new LabCheckpoint(tested, name, isHealthy, pausedMs);
-  context.session.broken?.addEventListener('abort', checkpoint.printRestoreHint);
-  return checkpoint;
+  return new LabCheckpoint(tested, saved, isHealthy, pausedMs);
 }
 
 /** Clears the failed actions caused by saving or restoring a snapshot. Does nothing if any predate the run. */
@@ -66,6 +54,7 @@ async function clearNewFailures(cluster: ClusterUnderTest, { lastSample }: Histo
 export class LabCheckpoint {
   /** The snapshot's name. */
   readonly name: string;
+  readonly #saved: SavedState;
   readonly #tested: ClusterUnderTest;
   readonly #isHealthy: boolean;
   readonly #pausedMs: number;
@@ -74,8 +63,9 @@ export class LabCheckpoint {
    * @param isHealthy - see `createCheckpoint`
    * @param pausedMs - an upper bound on how long the snapshot paused the guests
    */
-  constructor(tested: ClusterUnderTest, name: string, isHealthy = true, pausedMs = 0) {
-    this.name = name;
+  constructor(tested: ClusterUnderTest, saved: SavedState, isHealthy = true, pausedMs = 0) {
+    this.name = saved.name;
+    this.#saved = saved;
     this.#tested = tested;
     this.#isHealthy = isHealthy;
     this.#pausedMs = pausedMs;
@@ -94,12 +84,10 @@ export class LabCheckpoint {
     if (await recorder.waitUntilHealthy({ steadyMs })) await clearNewFailures(this.#tested, recorder);
   }
 
-  /** A forced stop also ends any restore, and leaves the snapshot behind. */
-  readonly printRestoreHint = (): void => {
-    const { session } = this.#tested.context;
-    const command = appendLabSelectionFlags(`lab snapshot restore ${this.name} --yes`, session);
-    emitNotice(session, `the lab has not been restored; to restore it, run: ${command}`);
-  };
+  /** Returns the checkpoint of a worker cluster that has a copy of the snapshot. */
+  forCopy(copy: ClusterUnderTest, isHealthy = true): LabCheckpoint {
+    return new LabCheckpoint(copy, this.#saved, isHealthy);
+  }
 
   /**
    * Restores the snapshot and waits for the cluster.
@@ -107,11 +95,7 @@ export class LabCheckpoint {
    */
   async restore(cluster = this.#tested): Promise<void> {
     const { context, inspection } = cluster;
-    const start = () =>
-      startClusterNodes(cluster).catch((error: unknown) => {
-        if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
-        throw new UnhealthyAfterRestoreError(error.message, error.hint);
-      });
+    const start = () => startClusterNodes(cluster).catch(throwUnhealthyAfterRestore);
     await restoreWithoutPrompt(toQuietContext(context), this.name, {}, start);
     await cluster.observer.disconnect();
     const recorder = new HistoryRecorder(cluster);
@@ -132,31 +116,12 @@ export class LabCheckpoint {
     await clearNewFailures(cluster, recorder);
   }
 
-  /**
-   * Restores the lab even after Ctrl-C, and deletes the snapshot unless the guests' files may not have been restored.
-   * @param wasHealthy - false if the cluster was already unhealthy, so it may fail to start again
-   * @returns an error message, or undefined on success
-   */
-  async restoreAndRemove(wasHealthy: boolean): Promise<string | undefined> {
-    let errorMessage: string | undefined;
-    try {
-      await this.restore(this.#tested.forCleanup());
-    } catch (error) {
-      if (!isExpectedFailure(error)) throw error;
-      if (!(error instanceof UnhealthyAfterRestoreError))
-        return `${error.message}; to retry, run: lab snapshot restore ${this.name}`;
-      if (wasHealthy) errorMessage = `${error.message}; fix the cause, then run: lab up`;
-    }
-    await this.remove();
-    return errorMessage;
+  /** Restores the lab even after Ctrl-C; see `SavedState.removeAfter`. */
+  restoreAndRemove(wasHealthy: boolean): Promise<string | undefined> {
+    return this.#saved.removeAfter(this.#tested.context, this.restore(this.#tested.forCleanup()), wasHealthy);
   }
 
   remove(): Promise<void> {
-    const { context } = this.#tested;
-    context.session.broken?.removeEventListener('abort', this.printRestoreHint);
-    return deleteSnapshot(
-      { ...context, session: { ...toQuietSession(context.session), signal: undefined } },
-      this.name,
-    );
+    return this.#saved.remove(this.#tested.context);
   }
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { preRestoreChapterIds } from '../../../recipes/runs/up.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
 import type { LabContext } from '../../context/context.ts';
+import { withLabLock } from '../../context/hold-lab-lock.ts';
 import { destroyLab } from '../../api/destroy.ts';
 import { getOuterSandboxLab } from '../../context/places/sandbox.ts';
 import { emitNotice, toQuietSession, type Session } from '../../context/session.ts';
@@ -17,7 +18,7 @@ import { runOrThrow } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
 import copySandboxScript from '../../sandbox/host/copy-sandbox.sh';
 import { inMountNamespaceArgv } from '../../sandbox/namespaces.ts';
-import { acquireTestLock } from './test-lock.ts';
+import { withCleanupOnExit } from './test-processes.ts';
 
 /*
  * `lab test --jobs 4` and `lab check --jobs 4` use four clusters: the primary one from `lab up` and three workers.
@@ -68,6 +69,12 @@ export function allocateWorkerClusters(
   });
 }
 
+/** Makes a worker part of the primary session's experiment, whose record of a due restore it inherits when cloned. */
+export const shareLabLock = (worker: WorkerCluster, { heldLock }: Session): WorkerCluster => ({
+  ...worker,
+  session: { ...worker.session, heldLock },
+});
+
 /**
  * Copies the primary cluster's sandbox and one of its snapshots, including any manually edited files.
  * @throws CommandFailedError
@@ -106,13 +113,23 @@ export async function removeWorkerClusters(primary: Session, workers: readonly W
 }
 
 /**
- * Takes the test lock, and removes the workers that a killed run has left behind.
- * @returns a function that releases the lock
+ * Runs `lab check` or `lab test` while holding the lab's lock, after removing the workers that a killed run has left.
+ * @param work - receives the session that holds the lock
  * @throws LockHeldError, InterruptedError
  */
-export async function lockLabAndWorkers(session: Session, workers: readonly WorkerCluster[]): Promise<() => void> {
+export function withLabAndWorkers<T>(
+  session: Session,
+  {
+    workers,
+    ...options
+  }: { readonly command: string; readonly yes?: boolean; readonly workers: readonly WorkerCluster[] },
+  work: (locked: Session) => Promise<T>,
+): Promise<T> {
   const sandboxes = workers.map(({ sandbox }) => sandbox);
-  const unlock = await acquireTestLock(session, sandboxes);
-  await removeWorkerClusters(session, workers);
-  return unlock;
+  return withLabLock(session, { ...options, kind: 'test-run' }, (locked) =>
+    withCleanupOnExit(sandboxes, async () => {
+      await removeWorkerClusters(locked, workers);
+      return work(locked);
+    }),
+  );
 }

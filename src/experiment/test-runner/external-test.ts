@@ -1,23 +1,32 @@
-import { emitNotice, type Session } from '../../context/session.ts';
+import { withLabLock } from '../../context/hold-lab-lock.ts';
+import type { Session } from '../../context/session.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import { runExperiment } from '../run/run-experiment.ts';
-import { acquireTestLock } from '../run/test-lock.ts';
 import { createResettableCluster } from './resettable-cluster.ts';
+import { saveBeforeSuite } from './suite-snapshot.ts';
+
+interface ExternalTestOptions {
+  /** Identifies the test to other commands. */
+  readonly command: string;
+  /** The process that runs the whole test suite. The guests are saved before its first test. */
+  readonly runnerPid: number;
+  /** Approves any `lab up` prompts. */
+  readonly yes?: boolean;
+}
 
 /**
  * Resets the cluster and records a test run by an external runner such as Vitest. The report has no verdict.
  * @param name - the report name
  * @param scenario - called once the cluster has been reset; recording stops when it finishes
- * @param yes - approves any `lab up` prompts
  * @throws InvalidInputError, ClusterStartError
  */
 export async function recordExternalTest(
   session: Session,
   name: string,
   scenario: (runner: ExperimentRunner) => Promise<void>,
-  yes = false,
+  { command, runnerPid, yes }: ExternalTestOptions,
 ) {
   if (!/^[^./][^/]*$/.test(name))
     throw invalidInput(
@@ -25,14 +34,13 @@ export async function recordExternalTest(
       `invalid report name "${name}"; specify a name that has no slashes and does not start with a dot`,
     );
   prepareReportsDirectory([name]);
-  // Vitest and Jest run test files in parallel, so another test may be using the lab. Wait for up to a week.
-  const notice = setTimeout(() => emitNotice(session, 'waiting for another test to finish using this lab'), 5000);
-  const release = await acquireTestLock(session, [], 7 * 24 * 3600).finally(() => clearTimeout(notice));
-  const cluster = createResettableCluster(session, { yes });
-  try {
-    await runExperiment(await cluster.reset(), { name, scenario, isRecordOnly: true });
-  } finally {
-    await cluster.close();
-    release();
-  }
+  await withLabLock(session, { command, kind: 'external-test', yes }, async (locked) => {
+    await saveBeforeSuite(locked, runnerPid, yes);
+    const cluster = createResettableCluster(locked, { yes });
+    try {
+      await runExperiment(await cluster.reset(), { name, scenario, isRecordOnly: true });
+    } finally {
+      await cluster.close();
+    }
+  });
 }

@@ -109,7 +109,7 @@ interface ClusterOptions {
 }
 
 /** Creates a function that returns the test snapshot name for the current lab.yaml. */
-function createSnapshotNameReader(session: Session): () => Promise<string> {
+export function createSnapshotNameReader(session: Session): () => Promise<string> {
   // Read the digests only once, so that all tests in a run use the same images.
   let digests: OciDigestMap | undefined;
   return async () => {
@@ -203,17 +203,21 @@ async function didRestoreSucceed(restore: Promise<void>): Promise<boolean> {
   }
 }
 
-/**
- * Starts the cluster with `lab up` and saves the test snapshot.
- * @throws ClusterStartError
- */
-export async function startAndSnapshotCluster(session: Session, snapshot: string, isApproved: boolean): Promise<void> {
-  const rethrowAs = (message: string) => (error: unknown) => {
+/** Returns an error handler that reports an expected failure, and then throws a `ClusterStartError`. */
+export const rethrowAsStartError =
+  (session: Session, message = 'the cluster or a resource failed to start, so no tests were run') =>
+  (error: unknown): never => {
     if (!isExpectedFailure(error)) throw error;
     // A failed run has already reported its cause through events.
     if (!(error instanceof RunFailedError)) emitNotice(session, error.explain(String));
     throw Object.assign(new ClusterStartError(message), { cause: error });
   };
+
+/**
+ * Starts the cluster with `lab up` and saves the test snapshot.
+ * @throws ClusterStartError
+ */
+export async function startAndSnapshotCluster(session: Session, snapshot: string, isApproved: boolean): Promise<void> {
   const yes = { yes: true };
   // Restore any earlier snapshot first, since a test may have damaged the cluster badly enough to break `lab up`.
   const isRestored = await tryWithContext(toQuietSession(session), async (context) => {
@@ -237,11 +241,11 @@ export async function startAndSnapshotCluster(session: Session, snapshot: string
     if (!hasContainerGuests(lab) && mayRunOldPrograms(lab, steps))
       await restart('processes in the guests may still be using old versions of files that have changed');
   };
-  const throwStartError = rethrowAs('the cluster or a resource failed to start, so no tests were run');
+  const throwStartError = rethrowAsStartError(session);
   await start().catch(throwStartError);
   await withLabContext(session, async (context) => {
     const existed = await saveAndPruneSnapshots(context, snapshot).catch(
-      rethrowAs('could not snapshot the cluster, so no tests were run'),
+      rethrowAsStartError(session, 'could not snapshot the cluster, so no tests were run'),
     );
     // If the snapshot already existed, restoring it failed earlier. Retry, since `lab up` may have fixed the cause.
     // Always restore containers: they boot on every restore, so the first test would otherwise differ from the

@@ -1,9 +1,8 @@
-import { canSnapshot, restoreWithoutPrompt } from '../../api/snapshot.ts';
+import { restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { largeClusterThreshold } from '../../config/nodes.ts';
 import { type LabContext, withLabContext } from '../../context/context.ts';
 import { confirmFilesOutsideProject } from '../../context/outside-files.ts';
 import { confirmDirectory } from '../../context/sandbox-directory.ts';
-import { confirmDangerousCommand } from '../../context/confirm.ts';
 import { emitNotice, type Session, awaitWithProgress } from '../../context/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { isExpectedFailure, getErrorMessage, ClusterStartError, formatErrorWithCauses } from '../../model/errors.ts';
@@ -16,10 +15,9 @@ import { assertRunnableProgram } from '../programs/run-program.ts';
 import { runExperiment, type Testbed } from '../run/run-experiment.ts';
 import { createUserTestExperiment, type TestClients, prepareTestClients } from './user-test.ts';
 import { warnIfEmulated } from '../run/testbed.ts';
-import { isInsideLabTest } from '../run/test-lock.ts';
+import { isInsideLabTest } from '../run/test-processes.ts';
 import {
   tryWithContext,
-  readTestSnapshotNames,
   startAndSnapshotCluster,
   createResettableCluster,
   type ResettableCluster,
@@ -31,20 +29,13 @@ import {
   allocateWorkerClusters,
   removeWorkerClusters,
   startWorkerSandbox,
-  lockLabAndWorkers,
+  shareLabLock,
+  withLabAndWorkers,
 } from '../run/worker-clusters.ts';
 import { listTestRuns, type TestRun, type TestRunSelection } from './runs.ts';
-import { isLabAbsent } from '../../context/lab-not-found.ts';
+import { type KeptUserState, keepUserState } from './keep-user-state.ts';
 import { createJunitWriter } from '../report/junit-file.ts';
 import { type ScheduledCluster, scheduleJobs } from '../run/schedule.ts';
-
-/** Controls whether `lab test` prompts before resetting the guests. */
-export interface TestApprovalOptions {
-  /** Approves the reset and the use of files from outside the project. */
-  readonly yes?: boolean;
-  /** Whether to prompt before the reset. */
-  readonly asks?: boolean;
-}
 
 /** Options and callbacks for running tests. */
 export interface TestRunnerOptions extends Pick<Session, 'onWait'> {
@@ -59,6 +50,12 @@ export interface TestRunnerOptions extends Pick<Session, 'onWait'> {
   /** Called with the tests that are currently running, or with the next test if none is. */
   readonly onRunning: (runs: readonly TestRun[]) => void;
   readonly onResult: (result: TestRunResult) => void;
+}
+
+interface RunTestsOptions extends TestRunnerOptions, TestRunSelection, ClientOptions {
+  readonly jobs?: number;
+  /** Approves the prompts of `lab up`, such as for files from outside the project. */
+  readonly yes?: boolean;
 }
 
 export interface TestRunResult extends JunitTestCase {
@@ -80,48 +77,65 @@ export interface TestRunResult extends JunitTestCase {
  */
 export async function confirmTestsAndPickWorkers(
   session: Session,
-  { yes, asks }: TestApprovalOptions,
+  yes: boolean | undefined,
   jobs: (context: LabContext) => number = () => 1,
 ): Promise<readonly WorkerCluster[]> {
-  const question =
-    'Running the tests resets the guests to the state they were in after "lab up". ' +
-    'Any changes made since then will be lost. Continue?';
-  const found = await tryWithContext(session, async (context) => {
+  const workers = await tryWithContext(session, async (context) => {
     // Prompt now because worker clusters are non-interactive.
     await confirmDirectory(context, { yes });
     await confirmFilesOutsideProject(context, { yes });
-    // Before the first test, there is no snapshot to go back to.
-    const isFirst =
-      !canSnapshot(context) || (await isLabAbsent(context)) || (await readTestSnapshotNames(context))?.length === 0;
-    return { isFirst, workers: allocateWorkerClusters(context, jobs(context)) };
+    return allocateWorkerClusters(context, jobs(context));
   });
-  // A lab that is stopped or unreachable may also have a test snapshot.
-  if (asks && !yes && !found?.isFirst) await confirmDangerousCommand(session, 'lab test', question);
-  return found?.workers ?? [];
+  return workers ?? [];
 }
 
 /**
- * Implements `lab test`, which runs each program on a freshly reset cluster.
+ * Implements `lab test`, which runs each program on a freshly reset cluster, and then restores the guests.
  * @returns whether all tests passed
  * @throws InvalidInputError before the first test
  * @throws ClusterStartError, LockHeldError, DeclinedError, InterruptedError
  */
-export async function runTests(
-  session: Session,
-  paths: readonly string[],
-  options: TestRunnerOptions & TestApprovalOptions & TestRunSelection & ClientOptions & { readonly jobs?: number },
-): Promise<boolean> {
-  const { jobs, keep } = options;
+export async function runTests(session: Session, paths: readonly string[], options: RunTestsOptions): Promise<boolean> {
+  const { jobs, keep, yes } = options;
   paths.forEach(assertRunnableProgram);
   resolveClientConfig(loadLabConfig(session), options);
-  let clients: TestClients | undefined;
   const runs = listTestRuns(paths, options);
   prepareReportsDirectory(runs.map(({ logs }) => logs));
-  const workers = await confirmTestsAndPickWorkers(session, options, (context) => {
+  const workers = await confirmTestsAndPickWorkers(session, yes, (context) => {
     const clusterCount = jobs ?? (keep ? 1 : getDefaultClusterCount(context, runs.length));
     return Math.min(clusterCount, runs.length);
   });
-  const release = await lockLabAndWorkers(session, workers);
+  return withLabAndWorkers(session, { command: 'lab test', yes, workers }, async (locked) => {
+    let kept = undefined as KeptUserState | undefined;
+    const saveGuests = async () => (kept = await keepUserState(locked, yes)) !== undefined;
+    const lockedWorkers = workers.map((worker) => shareLabLock(worker, locked));
+    const passed = await resetAndRunTests(locked, lockedWorkers, runs, options, saveGuests).catch(
+      async (error: unknown) => {
+        const restoreError = await kept?.restore();
+        if (restoreError) emitNotice(session, restoreError.message);
+        throw error;
+      },
+    );
+    const restoreError = await (keep && !passed ? kept?.leave() : kept?.restore());
+    if (restoreError) throw restoreError;
+    if (kept && !passed && !keep)
+      emitNotice(session, "the guests have been restored; to inspect a failed test's cluster, rerun it with --keep");
+    return passed;
+  });
+}
+
+/**
+ * Runs the tests on the lab and its workers, then removes the workers.
+ * @param saveGuests - called before the first reset. Returns whether the guests have been saved
+ */
+async function resetAndRunTests(
+  session: Session,
+  workers: readonly WorkerCluster[],
+  runs: readonly TestRun[],
+  options: RunTestsOptions,
+  saveGuests: () => Promise<boolean>,
+): Promise<boolean> {
+  let clients: TestClients | undefined;
   const clusters = createClusters(session, workers, options.yes, async (context) => {
     // The default downtime limit depends on how the guests run, which is not known until they have started.
     const config = resolveClientConfig(context.lab, options, await warnIfEmulated(context));
@@ -134,17 +148,21 @@ export async function runTests(
       `continuing without a spare copy of the cluster, which could not be prepared: ${error.message}`,
     );
   };
+  // Saving is part of the first reset, so that the JUnit file reports its failure like any other failure to start.
+  let saving: Promise<boolean> | undefined;
+  let isSaved = false;
+  const resets = clusters.map(({ reset }) => async () => {
+    isSaved = await (saving ??= saveGuests());
+    return reset();
+  });
+  const onResult = (result: TestRunResult) =>
+    options.onResult({ ...result, isKept: result.isKept && (options.keep === true || !isSaved) });
   try {
-    return await runTestsOnClusters(
-      clusters.map(({ reset }) => reset),
-      runs,
-      { ...options, getClients: () => clients, onWait: session.onWait },
-      jobs === undefined ? onLostSpare : undefined,
-    );
+    const runnerOptions = { ...options, onResult, getClients: () => clients, onWait: session.onWait };
+    return await runTestsOnClusters(resets, runs, runnerOptions, options.jobs === undefined ? onLostSpare : undefined);
   } finally {
     await Promise.all(clusters.map(({ close }) => close()));
     await removeWorkerClusters(session, workers);
-    release();
   }
 }
 

@@ -3,7 +3,7 @@ import { describeClusterEvent, type TimedClusterEvent } from '../history/events.
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { Experiment } from '../run/experiment.ts';
 import { runUserProgram } from '../programs/run-program.ts';
-import { runWithProcessCleanup } from '../run/test-lock.ts';
+import { runWithProcessCleanup } from '../run/test-processes.ts';
 import type { TestRun } from './runs.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
 import type { PolicySettings } from '../history/record.ts';

@@ -1,7 +1,6 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { acquireTestLock } from '../../../src/experiment/run/test-lock.ts';
 import { getTestSnapshotName } from '../../../src/experiment/test-runner/resettable-cluster.ts';
 import { createReportDirectory, writeReportIndex } from '../../../src/experiment/report/reports.ts';
 import { loadLabConfig } from '../../../src/labs/lab-file.ts';
@@ -195,30 +194,6 @@ test('client warnings do not mask a lost write', async () => {
     { getClients: () => toTestClients({ write: '/bin/true', read, maxDowntime: 60_000 }) },
   );
   expect(printed).toMatch(/^FAILED.*acknowledged writes? lost/);
-});
-
-test('a test waits for the lock until the other test finishes or Ctrl-C is pressed', async () => {
-  const directory = createTempDirectory();
-  const session = { file: join(directory, 'lab.yaml'), env: { XDG_STATE_HOME: directory } };
-  writeFileSync(session.file, 'guests: 1\nhypervisor: container\n');
-  const release = await acquireTestLock(session);
-  await expect(acquireTestLock({ ...session, signal: AbortSignal.timeout(300) }, [], 600)).rejects.toThrow(
-    'interrupted',
-  );
-  const next = acquireTestLock(session, [], 600);
-  release();
-  (await next)();
-});
-
-test('an exported LAB_SEED does not disable the test lock', async () => {
-  vi.stubEnv('LAB_SEED', '7');
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const directory = createTempDirectory();
-  const session = { file: join(directory, 'lab.yaml'), env: { XDG_STATE_HOME: directory } };
-  writeFileSync(session.file, 'guests: 1\nhypervisor: container\n');
-  onTestFinished(await acquireTestLock(session));
-
-  await expect(acquireTestLock(session, [], 0)).rejects.toThrow('in use by another test run');
 });
 
 test('if the clients never receive a response, the test fails and the next one runs', async () => {

@@ -62,6 +62,30 @@ test('a fence test refuses to panic a container instead of waiting for it', asyn
   expect(exitCode).toBe(2);
 });
 
+test('a check keeps out other commands, and its restore is outstanding once it is killed', async () => {
+  await project.inGuest('molly', 'echo mine > /shared/notes');
+  const running = project.start('check', '--only', 'power', '--jobs', '1');
+  await expect.poll(() => project.lab('fault'), { timeout: 300_000, interval: 500 }).toMatch(/power (molly|frederick)/);
+  // Otherwise the check could finish before the other commands have started.
+  running.kill('SIGSTOP');
+  for (const { exitCode, all } of await Promise.all([project.start('up'), project.start('fault', 'end')]))
+    expect({ exitCode, all }).toEqual({ exitCode: 4, all: expect.stringContaining('lab check by') });
+
+  running.kill('SIGKILL');
+  await running;
+
+  await expect.poll(async () => (await project.start('status')).exitCode, { timeout: 60_000 }).toBe(1);
+  const { exitCode, all } = await project.start('up');
+  expect({ exitCode, all }).toEqual({ exitCode: 1, all: expect.stringContaining('a restore is outstanding') });
+  expect((await project.start('check')).exitCode).toBe(3);
+  await project.inGuest('molly', 'echo damaged > /shared/notes');
+  const [, snapshot = ''] = /lab snapshot restore (\S+)/.exec(all) ?? [];
+  await project.lab('snapshot', 'restore', snapshot, '--yes');
+  await project.lab('status');
+  expect(await project.inGuest('molly', 'cat /shared/notes')).toBe('mine');
+  await project.lab('snapshot', 'delete', snapshot);
+});
+
 test('a check whose restore cannot finish in time prints the command that finishes it', async () => {
   const running = project.start('check', '--only', 'power', '--jobs', '1');
   await expect.poll(() => project.lab('snapshot', 'list'), { timeout: 300_000, interval: 500 }).toContain('check-');

@@ -16,6 +16,15 @@ const tests = {
     getent hosts frederick
     ssh molly 'findmnt /shared && ! ls /shared/used && touch /shared/used'
     lab ssh frederick -- ls /shared/used`,
+  'changes.sh': `ssh molly '! ls /root/notes'
+    lab snapshot save mine
+    lab fault power frederick
+    lab up
+    lab snapshot delete mine
+    ssh molly 'echo from the test > /root/notes'
+    echo "token $LAB_LOCK_TOKEN"
+    exit 1`,
+  'endless.sh': 'touch begun; sleep 600',
   'loss.sh': 'ssh frederick logger hello from frederick; echo lost; exit 1',
 };
 
@@ -54,6 +63,39 @@ describe('lab test', () => {
     expect(timeline).toMatch(/ test {7}lost\n/);
   });
 
+  const readNotes = async () => (await lab('ssh', 'molly', '--', 'cat', '/root/notes')).stdout;
+
+  it("keeps the user's changes in the guests, while a failing test changes the lab", async () => {
+    await lab('ssh', 'molly', '--', 'echo a day of work > /root/notes');
+
+    const { exitCode, stdout } = await lab('test', 'test/changes.sh');
+
+    expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: expect.stringContaining('token (secret)') });
+    expect(await readNotes()).toBe('a day of work');
+    expect((await lab('snapshot', 'list')).stdout).toMatch(/^test-[\da-f]{12} .*$/);
+  });
+
+  it("keeps the user's changes after Ctrl-C, and keeps out other commands until then", async () => {
+    const running = lab('test', 'test/endless.sh');
+    await expect.poll(() => existsSync(join(directory, 'begun')), { timeout: 300_000 }).toBe(true);
+    expect(await lab('down')).toMatchObject({ exitCode: 4, stderr: expect.stringContaining('lab test by') });
+
+    running.kill('SIGINT');
+
+    expect((await running).exitCode).toBe(130);
+    expect(await readNotes()).toBe('a day of work');
+  });
+
+  it("with --keep, leaves a failed test's cluster, and says how to get the user's changes back", async () => {
+    const { stderr } = await lab('test', '--keep', 'test/changes.sh');
+
+    expect(await readNotes()).toBe('from the test');
+    expect((await lab('status')).exitCode).toBe(0);
+    const [, hint = ''] = /before the tests, run: \S*lab (.*)/.exec(stderr) ?? [];
+    expect(await lab(...hint.split(' '), '--yes')).toMatchObject({ exitCode: 0 });
+    expect(await readNotes()).toBe('a day of work');
+  });
+
   /** Runs a program that imports the library, and parses its output as JSON. */
   async function runLibraryScript(script: string): Promise<unknown> {
     const imports = `import { openLab, useLab } from '${pathToFileURL(resolve('dist/index.js')).href}';`;
@@ -72,6 +114,15 @@ describe('lab test', () => {
     expect(report).toMatch(/<title>useLab ended after .*ssh molly ls \/shared; hostname/s);
     for (const name of ['first', 'useLab'])
       expect(existsSync(join(directory, 'lab-report', name, 'molly-cib.xml'))).toBe(true);
+  });
+
+  it("useLab has saved the user's changes, once for the whole program", async () => {
+    const snapshots = (await lab('snapshot', 'list')).stdout.match(/^before-tests-\S+/gm) ?? [];
+    expect(snapshots).toHaveLength(1);
+
+    await lab('snapshot', 'restore', ...snapshots, '--yes');
+
+    expect(await readNotes()).toBe('a day of work');
   });
 
   it('the first test after an edit sees the new program, even if no command restarts it', async () => {

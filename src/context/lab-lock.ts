@@ -1,0 +1,96 @@
+import { hash } from 'node:crypto';
+import { hostname, userInfo } from 'node:os';
+import { createLockHeldError, formatLockOwner, type LockOwner, parseLockOwner } from '../hosts/lock.ts';
+import { getInnerLockPath } from '../hosts/work-lock.ts';
+import type { HostName, HostPool, Lock } from '../model/host.ts';
+import { registerOptionSecrets } from '../model/secrets.ts';
+import type { LabContext } from './context.ts';
+import { awaitWithProgress, emitNotice, type Session } from './session.ts';
+
+/*
+ * A run holds the lab's lock while it changes the lab. An experiment, such as `lab check`, consists of many runs and
+ * holds the lock from start to finish (hold-lab-lock.ts). Its own runs, clients and tests know its token, with which
+ * they take turns on an inner lock instead (hosts/lock.sh). The host sees only the token's digest, called its key.
+ */
+
+/** Passes the tokens to the user's clients and tests, separated by spaces. */
+export const lockTokenVariable = 'LAB_LOCK_TOKEN';
+
+/** The key of a recording for an external test runner, whose tests lab does not start and so cannot give a token. */
+export const publicKey = 'anyone';
+
+/** The experiment on whose behalf the lock is acquired. */
+export interface ExperimentClaim {
+  readonly command: string;
+  /** The keys of the runs that may still change the lab. */
+  readonly admits: readonly string[];
+  /** Set if the experiment must not start during an external test, although other commands may. */
+  readonly isTestRun: boolean;
+}
+
+/** Lists the tokens of the experiments that a session is part of, outermost first. */
+export function listLockTokens({ heldLock }: Session): readonly string[] {
+  const tokens = heldLock?.tokens ?? process.env[lockTokenVariable]?.split(' ').filter(Boolean) ?? [];
+  // A test may print its environment.
+  for (const token of tokens) registerOptionSecrets(lockTokenVariable, token);
+  return tokens;
+}
+
+export const toLockKey = (token: string): string => hash('sha256', token).slice(0, 16);
+
+/** Lists the keys of the experiments that a session is part of, outermost first. */
+export const listLockKeys = (session: Session): readonly string[] => listLockTokens(session).map(toLockKey);
+
+/**
+ * Acquires the lock on each of the named hosts.
+ * @throws LockHeldError if another run holds it
+ * @throws LabError if the session's experiment has lost the lock
+ */
+export async function lockHosts(
+  session: Session,
+  { hosts, names, path }: { readonly hosts: HostPool; readonly names: readonly HostName[]; readonly path: string },
+  experiment?: ExperimentClaim,
+): Promise<Lock> {
+  session.heldLock?.lost.throwIfAborted();
+  const user = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
+  const who = experiment ? `${experiment.command} by ${user}` : user;
+  const owner = formatLockOwner({ who, admits: experiment?.admits ?? [] });
+  const keys = [...listLockKeys(session), ...(experiment?.isTestRun ? [] : [publicKey])];
+  const onWait = (message: string) => emitNotice(session, message);
+  const acquiring = Promise.all(names.map((name) => hosts.lock(name, path, owner, onWait, keys)));
+  const locks = await awaitWithProgress(session, () => 'acquiring the lab lock', acquiring);
+  return {
+    onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
+    async release(gone) {
+      await Promise.all(locks.map((lock) => lock.release(gone)));
+    },
+  };
+}
+
+/** Reads who holds the lab's lock, followed by the holders of its inner locks. */
+export async function readLockHolders(context: LabContext, path = context.lock): Promise<readonly LockOwner[]> {
+  const { lab, sandbox, unreachableHosts, hosts } = context;
+  const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
+  const text = await hosts.lockHolder(sandbox ? sandbox.machine.name : host.name, path);
+  if (text === undefined) return [];
+  const owner = parseLockOwner(text);
+  return [owner, ...(owner.admits.length > 0 ? await readLockHolders(context, getInnerLockPath(path)) : [])];
+}
+
+/** Returns the run or experiment that would keep this session from taking the lock, if any. */
+export async function findBlockingHolder(context: LabContext): Promise<LockOwner | undefined> {
+  const keys = [...listLockKeys(context.session), publicKey];
+  return (await readLockHolders(context)).find(({ admits }) => !admits.some((key) => keys.includes(key)));
+}
+
+/**
+ * Guards a change that takes no lock because it may overlap with a run, such as a fault.
+ * @throws LockHeldError if the lock is held by an experiment that this session is not part of
+ * @throws LabError if the session's own experiment has lost the lock
+ */
+export async function assertNoOtherExperiment(context: LabContext): Promise<void> {
+  const { heldLock } = context.session;
+  heldLock?.lost.throwIfAborted();
+  const holder = heldLock ? undefined : await findBlockingHolder(context);
+  if (holder && holder.admits.length > 0) throw createLockHeldError(holder.who);
+}
