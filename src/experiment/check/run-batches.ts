@@ -11,6 +11,17 @@ import { runOnClusterCopy } from './cluster-copy.ts';
 type RunBatch = (run: CheckRun, batch: ScenarioBatch) => Promise<void>;
 
 /**
+ * Takes the check's snapshot unless it has one, and waits for the cluster to recover from it.
+ * @throws LabError, InterruptedError
+ */
+export async function takeCheckpointOnce(main: CheckRun, isHealthy: boolean): Promise<void> {
+  if (main.checkpoint) return;
+  main.listener.onProgress('taking a snapshot of the cluster');
+  main.checkpoint = await createCheckpoint(main.tested, 'check', isHealthy);
+  await main.checkpoint?.awaitRecoveryFromPause();
+}
+
+/**
  * Takes a snapshot, and runs the batches on the main cluster and on as many worker clusters as are worth starting.
  * @param jobs - undefined to choose the number of clusters automatically
  * @throws the first error, once every cluster has finished its current batch
@@ -21,8 +32,7 @@ export async function runBatches(
   { isHealthy, jobs }: { readonly isHealthy: boolean; readonly jobs?: number },
 ): Promise<void> {
   try {
-    main.checkpoint ??= await createCheckpoint(main.tested, 'check', isHealthy);
-    await main.checkpoint?.awaitRecoveryFromPause();
+    await takeCheckpointOnce(main, isHealthy);
     const batches = await queue.takeRunnable(main);
     const workers = isHealthy ? await selectWorkerClusters(main, batches.length, jobs) : [];
     // A worker is freshly booted, so it has none of the user's runtime changes, such as firewall rules. Losing a

@@ -20,7 +20,7 @@ import {
 } from './initial-checks.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import { listSelectedFaultScenarios, isAgentTestingSelected, BatchQueue } from './batch-queue.ts';
-import { runBatches } from './run-batches.ts';
+import { runBatches, takeCheckpointOnce } from './run-batches.ts';
 import { reportCoverageGaps } from './coverage-gaps.ts';
 
 /**
@@ -47,6 +47,8 @@ export async function runLabCheck(session: Session, given: LabCheckOptions): Pro
         const health = upError ? await diagnoseFailedUp(run, upError) : await checkInitialHealth(run, selection);
         const isHealthy = judgeScenario(health, shared.policy).verdict === 'passed';
         const faults = isHealthy ? listSelectedFaultScenarios(run) : [];
+        // The restore must also undo the write client's trial writes.
+        if (faults.length > 0 && run.options.clients?.write !== undefined) await takeCheckpointOnce(run, isHealthy);
         if (faults.length > 0) await assertClientsWork(run);
         await reportRisks(run, selection, health);
         if (!isHealthy) await reportUnhealthyCluster(run, selection, health);
@@ -55,7 +57,6 @@ export async function runLabCheck(session: Session, given: LabCheckOptions): Pro
         // If `lab up` failed, the agent scenarios may reveal why.
         if (faults.length > 0 || ((isHealthy || upError) && isAgentTestingSelected(run))) {
           const toTest = selectTestableResources(run, selection, options.only === undefined && !upError);
-          run.listener.onProgress('taking a snapshot of the cluster');
           await runBatches(run, new BatchQueue(run, toTest, faults), { isHealthy, jobs: options.jobs });
         }
         reportCoverageGaps(run, selection, isHealthy && !shared.wasUnhealthy);
