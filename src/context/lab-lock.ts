@@ -4,7 +4,8 @@ import { createLockHeldError, formatLockOwner, type LockOwner, parseLockOwner } 
 import { getInnerLockPath } from '../hosts/work-lock.ts';
 import type { HostName, HostPool, Lock } from '../model/host.ts';
 import { registerOptionSecrets } from '../model/secrets.ts';
-import type { LabContext } from './context.ts';
+import type { LookupContext } from './lab-not-found.ts';
+import type { UnreachableHosts } from './places/host-provider.ts';
 import { awaitWithProgress, emitNotice, type Session } from './session.ts';
 
 /*
@@ -26,6 +27,13 @@ export interface ExperimentClaim {
   readonly admits: readonly string[];
   /** Set if the experiment must not start during an external test, although other commands may. */
   readonly isTestRun: boolean;
+}
+
+/** The parts of a context needed to read who holds the lock. */
+interface LockContext extends LookupContext {
+  readonly unreachableHosts: UnreachableHosts;
+  /** The path of the lock file. */
+  readonly lock: string;
 }
 
 /** Lists the tokens of the experiments that a session is part of, outermost first. */
@@ -68,7 +76,7 @@ export async function lockHosts(
 }
 
 /** Reads who holds the lab's lock, followed by the holders of its inner locks. */
-export async function readLockHolders(context: LabContext, path = context.lock): Promise<readonly LockOwner[]> {
+export async function readLockHolders(context: LockContext, path = context.lock): Promise<readonly LockOwner[]> {
   const { lab, sandbox, unreachableHosts, hosts } = context;
   const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
   const text = await hosts.lockHolder(sandbox ? sandbox.machine.name : host.name, path);
@@ -78,7 +86,7 @@ export async function readLockHolders(context: LabContext, path = context.lock):
 }
 
 /** Returns the run or experiment that would keep this session from taking the lock, if any. */
-export async function findBlockingHolder(context: LabContext): Promise<LockOwner | undefined> {
+export async function findBlockingHolder(context: LockContext): Promise<LockOwner | undefined> {
   const keys = [...listLockKeys(context.session), publicKey];
   return (await readLockHolders(context)).find(({ admits }) => !admits.some((key) => keys.includes(key)));
 }
@@ -88,7 +96,7 @@ export async function findBlockingHolder(context: LabContext): Promise<LockOwner
  * @throws LockHeldError if the lock is held by an experiment that this session is not part of
  * @throws LabError if the session's own experiment has lost the lock
  */
-export async function assertNoOtherExperiment(context: LabContext): Promise<void> {
+export async function assertNoOtherExperiment(context: LockContext): Promise<void> {
   const { heldLock } = context.session;
   heldLock?.lost.throwIfAborted();
   const holder = heldLock ? undefined : await findBlockingHolder(context);
