@@ -73,7 +73,7 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   service: /^[^ ]+ status$/,
   sfdisk: /^-d /,
   // The VM of probe-kvm.sh has no disks or network.
-  sh: /^-c # (probe-kvm|is-shutting-down)\.sh\n/,
+  sh: /^-c # (probe-kvm|is-shutting-down|check-links)\.sh\n/,
   // `-y` prints the public key. The empty passphrase prevents a prompt.
   'ssh-keygen': /^-y -P {2}-f [^ ]+$/,
   stonith_admin: /^-l [^ ]+$/,

@@ -1,8 +1,10 @@
 #!/bin/sh
 # Usage: write-file.sh PATH MODE BYTES [any-owner]
 # Atomically writes stdin, which is BYTES long, to a file. Requires POSIX sh, 2007-era coreutils and LC_ALL=C.
-# Exits with 46 if another user could redirect the path. With `any-owner`, only a world-writable directory counts.
+# Exits with 46 if another user could redirect the path. With `any-owner`, only a world-writable directory
+# or a symlink that enter-directory.sh refuses counts.
 set -e
+. ./enter-directory.sh
 path=$1 mode=$2 bytes=$3 any_owner=$4
 dir=${path%/*}
 [ -n "$dir" ] || dir=/
@@ -42,8 +44,13 @@ stat -c '%u %g %A %n' /proc/self/ "$@" 2> /dev/null | {
   done
 }
 
-# Write a temporary file that is no more permissive than MODE. `set -C` makes the shell create it with O_EXCL.
+if [ -n "$any_owner" ]; then
+  enter_directory "$dir" create
+  dir=. path=./${path##*/}
+fi
 [ -d "$dir" ] || (umask 022; mkdir -p "$dir")
+
+# Write a temporary file that is no more permissive than MODE. `set -C` makes the shell create it with O_EXCL.
 temp="$dir/.lab.$$.tmp"
 trap 'rm -f "$temp"' EXIT
 if [ -e "$temp" ] || [ -L "$temp" ]; then rm -f "$temp"; fi

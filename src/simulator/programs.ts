@@ -80,6 +80,8 @@ const shell: ProgramHandler = (call) => {
   if (line.startsWith('# run-script.sh\n')) return runScript({ ...call, args: extra.slice(1) });
   // A simulated guest shuts down at once.
   if (line.startsWith('# is-shutting-down.sh\n')) return { code: 1 };
+  // Every simulated file belongs to root.
+  if (line.startsWith('# check-links.sh\n')) return succeed();
   if (line.startsWith('# probe-kvm.sh\n')) return probeKvm({ ...call, args: extra.slice(1) });
   // cibadmin with a file, followed by crm_verify(8) to explain a rejection.
   if (flag === '-c' && line.startsWith('cibadmin '))

@@ -19,6 +19,7 @@ import { findWindowsFormat, readFirstLine } from '../util/user-program.ts';
 import { planFileBackup } from './managed-file.ts';
 import { type GuestTreeEntry, isSameEntry, readGuestTree } from './trees/read-tree.ts';
 import { planTreeUpload } from './trees/send-tree.ts';
+import { assertNoUnsafeLinks } from './unsafe-links.ts';
 
 /** Copies one file or directory from `setup.files` to a guest. */
 export interface SetupFileCopy {
@@ -81,7 +82,11 @@ export function createSetupFileCopy({ from, ...desired }: SetupFile): SetupFileC
       readCopiedEntries(guest, dirname(write.path), [{ name: basename(write.path), content: () => from.digest() }]),
     isProgram: (write.mode & 0o111) !== 0,
     expectedChanges: [write],
-    plan: (guest, recorded, edited = '') => planWrite(guest, write, recorded + edited),
+    async plan(guest, recorded, edited = '') {
+      const changes = await planWrite(guest, write, recorded + edited);
+      if (changes.length > 0) await assertNoUnsafeLinks(guest, [dirname(write.path)]);
+      return changes;
+    },
   };
 }
 
@@ -170,6 +175,7 @@ function createDirectoryCopy(from: LocalDirectory, { to, mode }: Omit<SetupFile,
     const recorded = hasRecord ? (await readOrThrow(guest, ['tail', '-n', '+1', recordPath])).stdout : '';
     const lines = new Set((recorded + edited).split(/(?<=\n)/));
     const differing = entries.filter((entry) => needsCopy(guest, join(to, entry.name), entry, found.get(entry.name)));
+    await assertNoUnsafeLinks(guest, [...new Set(differing.map(({ name }) => dirname(join(to, name))))]);
     const isUnmanaged = (entry: LocalDirectoryEntry) => {
       const { kind, content = '' } = found.get(entry.name) ?? {};
       return kind === 'file' && entry.kind === 'file' && !lines.has(renderLine(content, entry));

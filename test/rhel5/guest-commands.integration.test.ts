@@ -1,5 +1,14 @@
 import { once } from 'node:events';
-import { existsSync, linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lchownSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -19,6 +28,7 @@ import type { CommandOptions } from '../../src/model/host.ts';
 import isShuttingDownScript from '../../src/steps/is-shutting-down.sh';
 import { parseCommandRecord, planOnceOnlyCommand } from '../../src/steps/run-once.ts';
 import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
+import { assertNoUnsafeLinks } from '../../src/steps/unsafe-links.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { getCookbookLab } from '../simulator/red-hat/world.ts';
@@ -158,6 +168,19 @@ describe('steps/run-once.sh', () => {
       succeeded: [],
       unfinished: { id, outcome: 'unknown' },
     });
+  });
+});
+
+describe('steps/check-links.sh and hosts/enter-directory.sh', () => {
+  test('another user’s symlink is followed only to that user’s directory', async () => {
+    const directory = createTree();
+    const link = join(directory, 'link');
+    symlinkSync('tree', link);
+    lchownSync(link, 65_534, 65_534);
+
+    await expect(assertNoUnsafeLinks(host, [join(link, 'new')])).rejects.toThrow('belongs to user nobody');
+    lchownSync(join(directory, 'tree'), 65_534, 65_534);
+    await assertNoUnsafeLinks(host, [join(link, 'new')]);
   });
 });
 

@@ -47,7 +47,8 @@ async function up(yaml: string): Promise<readonly string[]> {
 async function applyToMolly(change: Change): Promise<void> {
   const molly = world.hosts.host('molly');
   if (change.is === 'file') await molly.writeFile(change.path, change.after, change.mode);
-  else if (change.is === 'command') expect(await molly.run(change.argv)).toMatchObject({ code: 0 });
+  else if (change.is === 'command')
+    expect(await molly.run(change.argv, { input: change.input })).toMatchObject({ code: 0 });
   else if (change.is === 'act') await change.act(molly, () => {});
 }
 

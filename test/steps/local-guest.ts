@@ -17,6 +17,7 @@ import { ensureMountsCopied } from '../../src/steps/mounts/copied-mounts.ts';
 /** Creates a guest rooted at `root` and backed by this machine's real programs. */
 export function createLocalGuest(root: string): Host {
   const shell = new ShellHost('molly', () => Promise.resolve(localChannel));
+  shell.trustsOtherUsers = true;
   onTestFinished(() => shell.close());
   const toLocalPath = (word: string) => (word.startsWith('/') ? root + word : word);
   // sync(1) would wait for every disk on this machine.

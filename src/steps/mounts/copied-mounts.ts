@@ -12,6 +12,7 @@ import { formatTruncatedList } from '../../util/text.ts';
 import { task } from '../task.ts';
 import { splitIntoArgBatches, isSameEntry, readGuestTree } from '../trees/read-tree.ts';
 import { planTreeUpload } from '../trees/send-tree.ts';
+import { assertNoUnsafeLinks } from '../unsafe-links.ts';
 import { readDeviceAndInode } from './identity.ts';
 import removeCopy from './remove-copy.sh';
 
@@ -66,6 +67,7 @@ async function planBindMount(guest: HostReader, to: string): Promise<readonly Ch
     readDeviceAndInode(guest, getCopyPath(to)),
   ]);
   if (copy !== undefined && mountedId === copy) return [];
+  await assertNoUnsafeLinks(guest, [to]);
   return [command(['mkdir', '-p', to]), command(['mount', '-o', 'bind,ro', getCopyPath(to), to])];
 }
 

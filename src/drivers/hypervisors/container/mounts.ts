@@ -6,6 +6,7 @@ import type { HostReaders } from '../../../model/step.ts';
 import { toPlainText } from '../../../util/text.ts';
 import { readDeviceAndInode } from '../../../steps/mounts/identity.ts';
 import { shareListPath, renderShareList, resolveSharedDirectories } from '../../../steps/mounts/shares.ts';
+import { assertNoUnsafeLinks } from '../../../steps/unsafe-links.ts';
 import { mountSharesScriptPath } from './programs.ts';
 
 /**
@@ -23,6 +24,10 @@ export async function planContainerMounts(
   ]);
   const areMounted = shares.every(({ identity }, n) => identities[n] === identity);
   if (areMounted && (decodeText(record) ?? '') === renderShareList(shares)) return [];
+  await assertNoUnsafeLinks(
+    on(guest.name),
+    shares.map(({ to }) => to),
+  );
   const why = `update the mounts on ${guest.name}: ${shares.map(({ to }) => to).join(', ') || 'none'}`;
   function explain({ stderr }: CommandResult): string {
     if (!stderr.includes('needs a restart')) return 'change the "to" path of this mount in lab.yaml';
