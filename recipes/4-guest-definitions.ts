@@ -39,12 +39,14 @@ export const guestDefinitionsChapter = chapter('4', 'Guest definitions', ({ on, 
       ? diskHost.step('clone', ensureImageOnBlockDevice(title, { from: image.path, device: disk, uuid }))
       : diskHost.step('clone', ensureFileCreated(title, { path: disk, owner: lab, users: [guest], baseImage }, cp));
 
+    // Not in the cookbook: link each container to the root filesystem shared by all containers with that image.
+    const root = hasContainerGuests(lab)
+      ? diskHost.step('system', ensureRootfsLinked(guest), { after: [clone] })
+      : clone;
+
     // "Edit the two domain configuation files you just created."
     // The config file is written after the disk, so a config file without a disk means that the disk was lost.
-    on(guest.host).step('domain-file', ensureGuestDomainFile(lab, guest), { after: [clone] });
-
-    // Not in the cookbook: link each container to the root filesystem shared by all containers with that image.
-    if (hasContainerGuests(lab)) diskHost.step('system', ensureRootfsLinked(guest), { after: [clone] });
+    on(guest.host).step('domain-file', ensureGuestDomainFile(lab, guest), { after: [root] });
   });
 
   // Not in the cookbook: remove root filesystems that are no longer used by any container.

@@ -193,7 +193,7 @@ describe('in one lab', () => {
   test.for([
     ['sudo reboot; sleep 600', 'new boot'],
     ['/sbin/reboot; false', 'new boot'],
-    ['reboot -f', 'new boot'],
+    ['reboot -f; sleep 600', 'new boot'],
     ['kill -KILL $$', 'same boot'],
   ] as const)('`%s` is cut short, and does not run again unasked', async ([text, next]) => {
     await prepare(text);
@@ -204,6 +204,19 @@ describe('in one lab', () => {
     expect(second.all).toContain('lab cannot tell whether it did its work');
     expect(await followHint(project, first.all, 'to mark it as done')).toMatchObject({ exitCode: 0 });
     expect(await readLog()).toBe(`init-db\n${next}`);
+  });
+
+  test('a container that has lost its files does not run its commands again unasked', async () => {
+    await prepare('true');
+    await project.lab('up');
+    await project.inGuest('host', 'virsh -c qemu:///system destroy a1 && rm -rf /guests/a1/changes');
+
+    const { exitCode, all } = await project.start('up');
+
+    expect(exitCode, all).not.toBe(0);
+    expect(all).toContain("a1's files in /guests/a1/changes");
+    await project.lab('up', '--yes');
+    expect(await readLog()).toBe('init-db\nnew boot');
   });
 
   test('after a power-off, lab up stops, and the next one continues', async () => {

@@ -36,26 +36,34 @@ const readLinkTargets = async (host: HostReader, ...links: readonly string[]) =>
 /**
  * Links a new container to its root filesystem. If its OCI image has changed, the container is recreated, because
  * its files depend on the old image. Like a VM, an existing container keeps its Debian release.
+ * This step creates the writable layer, and the domain file follows it. A domain file without the layer therefore means
+ * that the container's files have been lost, and starting again from the image requires approval.
  */
 export function ensureRootfsLinked(guest: Guest): Task {
   const { name, image } = guest;
   const home = getContainerDirectory(guest);
+  const layerPath = `${home}/changes`;
   const { directory, copyDirectory } = getSharedRootfs(image);
-  return task({ title: `Link ${name} to its OS image`, invalidatesPlan: true }, async ({ host }) => {
-    const [[found], availableAtStart] = await Promise.all([
+  return task({ title: `Link ${name} to its OS image`, invalidatesPlan: true }, async ({ host, on }) => {
+    const [[found], availableAtStart, layer, domainFile] = await Promise.all([
       readLinkTargets(host, `${home}/host`),
       host.list(rootfsDirectory),
+      host.stat(layerPath),
+      on(guest.host).stat(guest.domainFile),
     ]);
     const desired = getRootfsName(directory);
     const target = availableAtStart === undefined || availableAtStart.includes(desired) ? directory : copyDirectory;
-    const link = command(sh('mkdir -p "$1" && ln -s "$2" "$1/host"', home, target), {
+    const link = command(sh('mkdir -p "$1/changes" && ln -s "$2" "$1/host"', home, target), {
       why: `link ${home}/host to ${target}`,
       creates: home,
       leavesNoProcess: true,
     });
-    if (found === undefined) return [link];
+    const loss =
+      domainFile && !layer && `${name}'s files in ${layerPath} (the directory is missing and would be recreated)`;
+    if (found === undefined) return [{ ...link, destroys: loss || undefined }];
     const isOci = [getRootfsName(found), desired].some((rootfs) => rootfs.startsWith(ociPrefix));
-    if (!isOci || getRootfsName(found) === desired) return [];
+    if (!isOci || getRootfsName(found) === desired)
+      return loss ? [command(['mkdir', layerPath], { destroys: loss })] : [];
     const destroys = `all files on ${name} (its OS image has changed from ${getRootfsName(found)} to ${desired})`;
     return [
       command(sh(wipeContainerScript, name, getContainerUnitName(name), home), {
