@@ -134,11 +134,13 @@ export async function planLeftoverWait({ key, readers, probes }: CommandSite): P
     message: `wait for the ${key} command that an earlier run started`,
     isBarrier: true,
     async act(guest, reportProgress, signal) {
+      const error = createStillRunningError(key, guest.name, group);
+      reportProgress(`${error.message}; ${error.hint ?? ''}`);
       const bootId = await readBootId(guest);
       const hasEnded = async () => (await readIfAlive(() => findLeftoverCommand(guest))) === undefined;
       if (!(await poll(hasEnded, { timeoutMs: userCommandTimeoutMs, signal }))) {
         signal?.throwIfAborted();
-        throw createStillRunningError(key, guest.name, group);
+        throw error;
       }
       await awaitAnyReboot({ readers, probes, bootId, cause: `it ran ${key}`, reportProgress, signal });
     },

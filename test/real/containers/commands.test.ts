@@ -53,6 +53,13 @@ async function startHangingRun(setup: object) {
 const waitForOutput = (running: ReturnType<typeof project.start>, text: string) =>
   new Promise<void>((resolve) => running.all.on('data', (chunk) => String(chunk).includes(text) && resolve()));
 
+/** Follows the hint that reruns an interrupted command. */
+async function approveRerun(output: string): Promise<void> {
+  const [, line] = /to run it again, run: (.*)/.exec(output) ?? [];
+  expect(line, output).toBeDefined();
+  expect(await project.runLine(line ?? '')).toMatchObject({ exitCode: 0 });
+}
+
 /** Builds a package whose maintainer script hangs once. */
 async function buildHangingPackage(name: string, script: 'preinst' | 'postinst'): Promise<void> {
   const fields = [`Package: ${name}`, 'Version: 1', 'Architecture: all', 'Maintainer: Ada', 'Description: hangs'];
@@ -71,7 +78,7 @@ describe('a command in setup.run', () => {
     expect([exitCode, await countRuns(`exit-${code}`)]).toEqual([1, 1]);
   });
 
-  test('ends on one SIGTERM, even under su, while its daemon stays; the next run resumes', async () => {
+  test('ends on one SIGTERM, even under su, while its daemon stays; the next run asks, and resumes', async () => {
     const daemon = 'setsid sleep 888 > /dev/null 2>&1 &';
     const { running } = await startHangingRun({ run: [`${daemon} su nobody -s /bin/sh -c '${hangOnce('su')}'`] });
 
@@ -80,7 +87,7 @@ describe('a command in setup.run', () => {
     expect(await running).toMatchObject({ exitCode: 130, all: expect.stringContaining('To resume:') });
     expect(await findHungProcess()).toBe('');
     expect(await project.inGuest('molly', `pgrep -fxc 'sleep 888'`)).toBe('1');
-    await project.lab('up');
+    await approveRerun((await project.start('up')).all);
     expect(await countRuns('su')).toBe(2);
   });
 
@@ -100,14 +107,15 @@ describe('a command in setup.run', () => {
     await running;
     await project.inGuest('host', `pkill -KILL -x ssh`);
 
-    const { exitCode, all } = await project.start('up');
+    const next = project.start('up');
+    let output = '';
+    next.all.on('data', (chunk) => (output += String(chunk)));
 
-    expect(all).toContain('a setup.run command from an earlier run is still running on molly');
-    expect([exitCode, await countRuns('orphan')]).toEqual([1, 1]);
-    const [, hint = ''] = /to stop it, run: \S*lab (.*)/.exec(all) ?? [];
-    await project.lab(...hint.split(' '));
-    await expect.poll(findHungProcess, { timeout: 60_000 }).toBe('');
-    await project.lab('up');
+    const hintPattern = /still running on molly; .* to stop it, run: \S*lab (.* -TERM -\d+)/;
+    await expect.poll(() => output, { timeout: 120_000 }).toMatch(hintPattern);
+    expect(await countRuns('orphan')).toBe(1);
+    await project.lab(...(hintPattern.exec(output)?.[1] ?? '').split(' '));
+    await approveRerun((await next).all);
     expect(await countRuns('orphan')).toBe(2);
   });
 
@@ -132,7 +140,7 @@ test.each([
     'postinst',
     { files: [{ from: 'slow-postinst.deb', to: '/root/slow.deb' }], run: ['apt-get install -y /root/slow.deb'] },
   ],
-] as const)('Ctrl-C twice ends apt-get from %s in a %s, and the next run finishes it', async (_, script, setup) => {
+] as const)('Ctrl-C twice ends apt-get from %s in a %s, and the next run finishes it', async (key, script, setup) => {
   await buildHangingPackage(`slow-${script}`, script);
   const { running } = await startHangingRun(setup);
 
@@ -143,6 +151,7 @@ test.each([
   expect(await running).toMatchObject({ exitCode: 130 });
   expect(await project.inGuest('molly', `pgrep -x 'apt-get|dpkg' || true`)).toBe('');
   expect(await findHungProcess()).toBe('');
-  await project.lab('up');
+  if (key === 'setup.run') await approveRerun((await project.start('up')).all);
+  else await project.lab('up');
   expect(await project.inGuest('molly', `dpkg-query -W -f '\${Status}' slow-${script}`)).toBe('install ok installed');
 });
