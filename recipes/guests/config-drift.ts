@@ -1,7 +1,7 @@
 import { type Guest, getGuestDiskHost, type Lab } from '../../src/config/lab.ts';
 import { getMountCopyReason } from '../../src/config/mounts.ts';
 import { listGuestNics } from '../../src/config/networks.ts';
-import { listGuestDataDisks, toGuestHostname, filterLabToNodes } from '../../src/config/nodes.ts';
+import { listGuestDataDisks, listGuestAliases, filterLabToNodes } from '../../src/config/nodes.ts';
 import { diffHardwareRecord } from '../../src/drivers/hypervisors/hardware.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { RestartRequiredError } from '../../src/model/errors.ts';
@@ -63,7 +63,8 @@ async function readGuestDrift(readers: HostReaders, lab: Lab, guest: Guest, desi
   for (const [n, disk] of desiredDisks.entries()) {
     if (!diskStats[n]) mismatches.push(`disk ${disk.name} (/dev/${disk.device}) is missing`);
   }
-  if (hostname !== toGuestHostname(guest.name)) mismatches.push(`its hostname is ${hostname}`);
+  // RHEL 5 keeps an underscore in its hostname.
+  if (!listGuestAliases(guest.name).includes(hostname)) mismatches.push(`its hostname is ${hostname}`);
   for (const path of files.wrong) mismatches.push(`${path} differs from the expected version`);
   return { mismatches, changes: files.changes };
 }

@@ -38,3 +38,9 @@ export const largeClusterThreshold = 8;
 
 /** Returns a guest's `uname -n`. Pacemaker and libvirt allow `_` in names, but hostname(1) and systemd do not. */
 export const toGuestHostname = (guest: string): string => guest.replaceAll('_', '-');
+
+/** Lists the names under which a guest must resolve: its own, and its hostname if that differs. */
+export const listGuestAliases = (guest: string): readonly string[] => [...new Set([guest, toGuestHostname(guest)])];
+
+/** Renders a guest's line in hosts(5). */
+export const renderHostsLine = ({ name, address }: Guest): string => [address, ...listGuestAliases(name)].join(' ');

@@ -34,7 +34,8 @@ const guestFieldSchemas = {
       'The guests to create. Specify the number of guests, a list of names, or a mapping of names to settings. ' +
         'For example, `guests: 3` creates `node1`, `node2` and `node3`. New guests receive their node IDs, MAC ' +
         'addresses and IP addresses in the order in which the guests are listed. Existing guests keep their IDs ' +
-        'and addresses.',
+        'and addresses. An underscore becomes a hyphen in the hostname: `db_1` has the hostname `db-1`, and both ' +
+        'names resolve, but its node name (`crm_node -n`) stays `db_1`.',
     ),
   setup: setupSchema
     .prefault({})

@@ -8,8 +8,7 @@ import type { DebianImageSpec } from '../../images/debian-image.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
 import type { OciImageSpec } from '../../images/oci/index.ts';
 import { listGuestNics, getEgressSettings } from '../../config/networks.ts';
-import { largeClusterThreshold } from '../../config/nodes.ts';
-import { toGuestHostname } from '../../config/nodes.ts';
+import { largeClusterThreshold, listGuestAliases, renderHostsLine, toGuestHostname } from '../../config/nodes.ts';
 
 /** What the cluster software, the fence agent and the hypervisor need in the guests. */
 export interface ImageRequirements {
@@ -102,7 +101,7 @@ export function buildGuestLoginFiles(
 ): readonly GuestFileSpec[] {
   const { hostKey, keyType, loginKey } = getHostPaths(lab);
   const hostKeyPath = (type: string) => `/etc/ssh/ssh_host_${type}_key`;
-  const hostLines = ['127.0.0.1 localhost', ...lab.guests.map(({ name, address }) => `${address} ${name}`)];
+  const hostLines = ['127.0.0.1 localhost', ...lab.guests.map(renderHostsLine)];
   return [
     // `live` allows the file to be updated while the guest is running.
     {
@@ -125,7 +124,7 @@ export function buildGuestLoginFiles(
  */
 function buildInterGuestSshFiles(lab: Lab): readonly GuestFileSpec[] {
   const key = '/etc/ssh/cluster-lab_key';
-  const guests = lab.guests.flatMap(({ name, address }) => [name, address]);
+  const guests = lab.guests.flatMap(({ name, address }) => [...listGuestAliases(name), address]);
   const lines = [
     renderMarkerLine(lab.name),
     `Match localuser root host ${guests.join(',')}`,

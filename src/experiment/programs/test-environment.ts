@@ -5,6 +5,7 @@ import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
+import { renderHostsLine } from '../../config/nodes.ts';
 import type { LabContext } from '../../context/context.ts';
 import { listLockTokens, lockTokenVariable } from '../../context/lab-lock.ts';
 import { emitNotice, type ResolvedSession } from '../../context/session.ts';
@@ -65,7 +66,7 @@ export async function buildSshMultiplexingArgs(): Promise<readonly string[]> {
  * @param machine - the local hostname
  */
 export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostname()): string {
-  const guests = lab.guests.map(({ name, address }) => `${address} ${name}`);
+  const guests = lab.guests.map(renderHostsLine);
   return [
     '127.0.0.1 localhost',
     ...guests,

@@ -113,3 +113,14 @@ test.for([
   const packages = system && 'packages' in system ? system.packages : [];
   expect(packages.filter((name) => name.startsWith('fence-agents'))).toEqual(expected);
 });
+
+test('a guest with an underscore in its name resolves, and accepts ssh, under its hostname too', () => {
+  const lab = parseLab('guests: [db_1, web]', 'lab.yaml');
+
+  const files = getDrivers(lab).system.identity(lab, assertDefined(lab.guests[0], 'a guest'));
+
+  const texts = Object.fromEntries(files.map((file) => [file.path, 'text' in file ? file.text : '']));
+  expect(texts['/etc/hostname']).toBe('db-1\n');
+  expect(texts['/etc/hosts']).toContain('\n192.168.77.11 db_1 db-1\n192.168.77.12 web\n');
+  expect(texts['/etc/ssh/ssh_config.d/cluster-lab.conf']).toContain(' host db_1,db-1,192.168.77.11,web,');
+});

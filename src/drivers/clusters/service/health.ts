@@ -1,5 +1,5 @@
 import type { Guest } from '../../../config/lab.ts';
-import { toGuestHostname } from '../../../config/nodes.ts';
+import { listGuestAliases } from '../../../config/nodes.ts';
 import { HEALTH_CHECK_PATH } from '../../../config/paths.ts';
 import { wrapUserProgramArgv, outputLimitMessage } from '../../../util/user-program.ts';
 import { InterruptedError, LabError } from '../../../model/errors.ts';
@@ -90,7 +90,7 @@ export function parseHealthResult(
   if (code !== 0) return { guest, is: 'unhealthy', message: `${guest} is unhealthy: ${reason}` };
   const output = stdout.trim();
   if (output === '') return { guest, is: 'healthy', message: `${guest} is healthy but reports no leader` };
-  const leader = nodes.find(({ name, address }) => [name, toGuestHostname(name), address].includes(output))?.name;
+  const leader = nodes.find(({ name, address }) => [...listGuestAliases(name), address].includes(output))?.name;
   if (leader === undefined) {
     const names = nodes.map(({ name }) => name).join(', ');
     return unclear(
