@@ -9,6 +9,7 @@ import {
 } from '../../recipes/runs/up.ts';
 import { omitHealthChapter } from '../../recipes/runs/parts.ts';
 import type { Lab } from '../config/lab.ts';
+import { filterLabToNodes } from '../config/nodes.ts';
 import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
 import { assertNoMissingSettings } from '../context/missing-settings.ts';
 import { isLabAbsent } from '../context/lab-not-found.ts';
@@ -21,6 +22,7 @@ import { assertLabOwnership, runChapters, type CommonRunOptions } from '../conte
 import { confirmDirectory } from '../context/sandbox-directory.ts';
 import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
 import { assertLayoutApplied } from '../context/unapplied-edits.ts';
+import { getDrivers } from '../drivers/index.ts';
 import { computePlan } from '../engine/plan.ts';
 import { parseSelectedLabFile } from '../labs/lab-file.ts';
 import { localMachineEntry, isSameMachine } from '../labs/machines.ts';
@@ -219,6 +221,8 @@ export async function prepareProvisioning(opened: LabContext, options: CommonRun
   await confirmFilesOutsideProject(opened, options);
   assertGuestProgramsRunnable(opened.lab);
   assertPersistentMountPoints(opened.lab);
+  for (const warning of getDrivers(opened.lab).cluster.checkSettings?.(filterLabToNodes(opened.lab)) ?? [])
+    emitNotice(opened.session, warning);
   const context = await pullAndPinOciImages(opened, options);
   // An existing entry holds the last applied lab.yaml, so it is updated only once the preflight has passed.
   const isRegistered = findLabRegistryEntry(context.lab, readLabRegistry(context.session.env)) !== undefined;

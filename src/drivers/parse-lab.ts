@@ -114,6 +114,9 @@ export function createLabResolver(
       mounts: resolveMounts(spec, source, local),
       resources: resources === undefined ? undefined : local.resourceFile(['cluster', 'resources'], resources),
       source: text,
+      autoTieBreakerPlace: lab.cluster.auto_tie_breaker
+        ? source.place(['cluster', 'auto_tie_breaker'], 'key')
+        : undefined,
     };
   };
 }

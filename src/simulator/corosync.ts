@@ -22,21 +22,44 @@ export function startCorosync(_world: SimulatedWorld, machine: SimulatedMachine)
     return failWith(`[MAIN  ] Could only read ${key.length * 8} bits of 1024 minimum bits from /etc/corosync/authkey.`);
   const localNode = conf.nodes.find(({ address }) => listIpAddresses(machine).includes(address));
   if (!localNode) return failWith('[MAIN  ] parse error in config: No valid name found for local host');
+  const problem = findVotequorumError(text);
+  if (problem !== undefined)
+    return {
+      is: 'failed',
+      lines: [
+        `[SERV  ] Service engine 'corosync_quorum' failed to load for reason 'configuration error: ${problem}'`,
+        '[MAIN  ] Corosync Cluster Engine exiting with status 20 at service.c:356.',
+      ],
+    };
   return { is: 'running', ring: { ...conf, id: localNode.id, key: sha256(key), seenAll: false } };
+}
+
+const readSetting = (block: string, key: string) => new RegExp(`^\\s*${key}:\\s*(\\S+)`, 'm').exec(block)?.[1];
+
+/** Returns the reason why votequorum would refuse these settings (votequorum_readconfig in exec/votequorum.c). */
+export function findVotequorumError(text: string): string | undefined {
+  const isSet = (key: string) => readSetting(text, key) === '1';
+  const hasDevice = /^\s*device\s*\{/m.test(text);
+  if (hasDevice && isSet('two_node')) return 'two_node and quorum device cannot be configured at the same time!';
+  const { autoTieBreaker } = parseCorosyncConf(text);
+  if (isSet('auto_tie_breaker') && !autoTieBreaker && isSet('last_man_standing'))
+    return 'auto_tie_breaker & last_man_standing not available in odd sized cluster';
+  const conflict = isSet('last_man_standing') ? 'last_man_standing' : autoTieBreaker && 'auto_tie_breaker';
+  return hasDevice && conflict ? `quorum.device is not compatible with ${conflict}` : undefined;
 }
 
 /** Parses the corosync.conf(5) settings that affect membership and quorum. */
 export function parseCorosyncConf(text: string): Omit<CorosyncState, 'key' | 'id' | 'seenAll'> {
-  const value = (block: string, key: string) => new RegExp(`^\\s*${key}:\\s*(\\S+)`, 'm').exec(block)?.[1];
   const nodes = [...text.matchAll(/^\s*node\s*\{([^}]*)\}/gm)].map(([, block = '']) => ({
-    id: Number(value(block, 'nodeid')),
-    name: value(block, 'name') ?? '',
-    address: value(block, 'ring0_addr') ?? '',
+    id: Number(readSetting(block, 'nodeid')),
+    name: readSetting(block, 'name') ?? '',
+    address: readSetting(block, 'ring0_addr') ?? '',
   }));
-  const twoNode = value(text, 'two_node') === '1';
-  const waitForAll = (value(text, 'wait_for_all') ?? (twoNode ? '1' : '0')) === '1';
-  const autoTieBreaker = value(text, 'auto_tie_breaker') === '1';
-  return { cluster: value(text, 'cluster_name') ?? '', twoNode, autoTieBreaker, waitForAll, nodes };
+  const twoNode = readSetting(text, 'two_node') === '1';
+  const waitForAll = (readSetting(text, 'wait_for_all') ?? (twoNode ? '1' : '0')) === '1';
+  // With an odd number of votes, corosync switches the tie-breaker off unless wait_for_all is set.
+  const autoTieBreaker = readSetting(text, 'auto_tie_breaker') === '1' && (nodes.length % 2 === 0 || waitForAll);
+  return { cluster: readSetting(text, 'cluster_name') ?? '', twoNode, autoTieBreaker, waitForAll, nodes };
 }
 
 /** Returns the state of this machine's corosync, if it is running. */

@@ -76,7 +76,7 @@ const membershipFieldSchemas = {
     .optional()
     .describe(
       'Whether to break ties by node ID. If the cluster splits into equal halves, the half that contains the ' +
-        'lowest node ID keeps quorum; see votequorum(5).',
+        'lowest node ID keeps quorum; see votequorum(5). With an odd number of nodes, it requires `wait_for_all`.',
     ),
 };
 

@@ -93,6 +93,12 @@ export interface ClusterDriver extends ClusterReader {
   readonly configKeys?: readonly string[];
   /** Returns an error for each lab.yaml setting that is incompatible with this stack. */
   rules(spec: LabSpec): readonly ConfigError[];
+  /**
+   * Like `rules`, but only for `lab up`, so that other commands still work on a lab that has these settings.
+   * @returns warnings
+   * @throws InvalidInputError
+   */
+  checkSettings?(lab: NodesOnlyLab): readonly string[];
   /** Lists the packages that guests need in addition to the fence agent, as named in their distribution. */
   packages(lab: Lab): readonly string[];
   /** The programs that the nodes need. */

@@ -15,6 +15,7 @@ import { readIfReachable } from '../../../model/errors.ts';
 import { pacemakerRunningCheck, corosyncFilesInSyncCheck } from './cluster-checks.ts';
 import { pacemakerReader } from './reader.ts';
 import { usesManagedFencing } from './resource-file-scan.ts';
+import { checkVotequorumSettings } from './votequorum.ts';
 
 /**
  * After a node is fenced, dlm_controld asks Pacemaker to confirm that it is off. Debian 13 ships Pacemaker 3, but
@@ -38,6 +39,7 @@ export const pacemakerDriver: ClusterDriver = {
   // mkfs.gfs2 3.5 fits 2 journals in 40 MiB and 16 in 320 MiB (measured). It limits names to 30 characters
   // (mkfs.gfs2(8)).
   rules: (spec) => validateGfs2Config(spec, { bytesPerJournal: 20 * MiB, maxNameLength: 30 }),
+  checkSettings: checkVotequorumSettings,
 
   packages: ({ cluster: { tieBreaker } }) => [
     'corosync',
