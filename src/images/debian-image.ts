@@ -5,7 +5,7 @@ import { sh } from '../model/sh.ts';
 import addPackagesScript from './add-packages.sh';
 import { createAptProgressParser } from '../steps/apt-progress.ts';
 import { listServicePresets } from '../steps/disabled-services.ts';
-import { simulationHint } from '../model/errors.ts';
+import { explainAptFailure } from './apt-failure.ts';
 
 /** A file that lab writes into an image. */
 interface ImageFile {
@@ -128,17 +128,6 @@ const debianPath = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin';
 /** Runs a command with the host's apt proxy in its environment, because mmdebstrap ignores the host's apt.conf. */
 const hostProxyScript = 'eval "$(apt-config shell http_proxy Acquire::http::Proxy)"; export http_proxy; exec "$@"';
 
-function explainInstallFailure(output: string, suite: string): string | undefined {
-  const unknownPackages = [...output.matchAll(/Unable to locate package (\S+)/g)].map(([, name]) => name).join(', ');
-  if (unknownPackages !== '')
-    return `package not found in Debian ${suite}: ${unknownPackages}; check setup.packages in lab.yaml`;
-  if (!output.includes('Failed to fetch')) return undefined;
-  return (
-    'if your network requires a proxy or a package mirror, ' +
-    `set "proxy" (http://HOST:PORT) or "mirror" (a URL) in lab.yaml\n${simulationHint}`
-  );
-}
-
 const bootedGuestHint =
   'this image is built without booting it; to install a package in the running guests instead, ' +
   'move it from setup.packages to guests.NAME.setup.packages in lab.yaml';
@@ -167,7 +156,7 @@ const listPostInstallHooks = (image: DebianImageSpec) => [
 /** Wraps a command that downloads and installs packages into an image. */
 function packageInstallCommand({ archive, suite }: DebianImageSpec, argv: Argv, why: string): CommandChange {
   const withProxy = archive.proxy === undefined ? sh(hostProxyScript, ...argv) : argv;
-  const explain = ({ stderr }: CommandResult) => explainInstallFailure(stderr, suite);
+  const explain = ({ stderr }: CommandResult) => explainAptFailure(stderr, suite);
   return command(['env', debianPath, ...withProxy], {
     timeoutMs: 1_800_000,
     why,

@@ -87,6 +87,26 @@ test.each([
     'E: Failed to fetch http://deb.debian.org/x  Could not connect\n',
     'set "proxy" (http://HOST:PORT)',
   ],
+  ['a package is only virtual', "E: Package 'mail-transport-agent' has no installation candidate\n", 'setup.packages'],
+  ['packages conflict', 'E: Unable to correct problems, you have held broken packages.\n', 'setup.packages'],
+  [
+    'the release has left the mirror',
+    "E: The repository 'http://mirror bookworm Release' does not have a Release file.\n",
+    '"mirror" to http://archive.debian.org/debian, or choose a newer release with image.install.debian',
+  ],
+  [
+    'the archive key is missing',
+    "W: GPG error: NO_PUBKEY 27A9DD98914634CE\nE: The repository 'http://mirror bookworm InRelease' is not signed.\n",
+    'update the debian-archive-keyring package',
+  ],
+  [
+    'a login page answers instead of the mirror',
+    "E: Failed to fetch http://mirror/InRelease  403  Forbidden\nE: The repository 'http://mirror' is not signed.\n",
+    'set "proxy"',
+  ],
+  ['the mirror is unsigned', "E: The repository 'http://mirror bookworm Release' is not signed.\n", 'set "mirror"'],
+  ['the mirror is stale', 'E: Release file for http://mirror/InRelease is expired (invalid since 9d).\n', '"mirror"'],
+  ['the clock is slow', 'E: Release file for http://mirror/InRelease is not valid yet (invalid for 9d).\n', 'clock'],
 ])('suggests a lab.yaml setting if image installation fails because %s', (_, stderr, expectedText) => {
   const { argv, explain } = getInstallCommand('setup: {packages: [postgres]}');
   expect(explain?.({ argv, code: 25, stdout: '', stderr })).toContain(expectedText);
