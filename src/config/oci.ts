@@ -32,10 +32,11 @@ export function resolveOciArchivePaths(config: LabConfig, file: string): LabConf
 
 /**
  * Returns the working directory for skopeo(1) and the image reference to use there. The reference omits the
- * directory, because skopeo treats a colon as the end of the path.
+ * directory, because skopeo treats a colon as the end of the path. It also omits the tag of `NAME:TAG@DIGEST`: the
+ * digest decides, as in Docker, and skopeo refuses to take both.
  */
 export function toSkopeoReference({ from, archive }: OciSource): { readonly directory: string; readonly name: string } {
-  if (archive === undefined) return { directory: '/', name: from };
+  if (archive === undefined) return { directory: '/', name: from.replace(/(?<!^[a-z-]+):[\w.-]+(?=@sha256:)/, '') };
   const name = from.replace(
     localImagePattern,
     (_, transport: string, __, tag: string) => transport + basename(archive) + tag,

@@ -30,6 +30,7 @@ import {
   readOciImageDigest,
   ociToolPackages,
   ArchitectureMismatchError,
+  RegistryUnavailableError,
 } from '../images/oci/index.ts';
 import { buildPackageInstallHint, ensurePackagesInstalled } from '../steps/packages.ts';
 import type { LabContext } from './context.ts';
@@ -111,6 +112,7 @@ const createImageError = ({ lab, session }: LabContext, errors: readonly ConfigE
  * Resolves the image references to their current digests. For an unreadable image, warns and falls back to the last
  * known digest. A new lab falls back only for registry images, since a missing archive means that its build failed.
  * @throws InvalidInputError
+ * @throws LabError if a registry is unavailable and there is no known digest
  */
 export async function resolveOciDigests(context: LabContext): Promise<OciDigestMap> {
   const { lab, hosts, session, sandbox } = context;
@@ -126,6 +128,11 @@ export async function resolveOciDigests(context: LabContext): Promise<OciDigestM
       const why = toPrintableExcerpt(error.message, 500);
       const cached = await readImageTagDigests(hosts.host(sandbox.machine.name), sandbox.cache, lab);
       const last = source.digest ?? (from.startsWith('docker://') ? cached.get(from) : undefined);
+      if (last === undefined && error instanceof RegistryUnavailableError)
+        throw new LabError(
+          `the registry of the OCI image ${from} is unavailable: ${why}`,
+          'check the registry’s name and your network, then try again',
+        );
       if (last === undefined || error instanceof ArchitectureMismatchError) {
         errors.push({
           path: getConfigPath(listGuestsUsing(lab, source)),

@@ -17,7 +17,7 @@ layout=oci:$links/work/layout:image
 # This is either empty or `tls-verify=false`, which makes the option --src-tls-verify=false.
 tls=$(print_tls_option "$reference")
 # umoci(1) cannot read zstd.
-skopeo --override-arch "$architecture" copy --quiet --retry-times 3 ${tls:+"--src-$tls"} --remove-signatures \
+run_skopeo "$reference" --override-arch "$architecture" copy --quiet ${tls:+"--src-$tls"} --remove-signatures \
   --dest-compress-format gzip --dest-compress-level 1 "$reference" "$layout"
 found=$(describe_image "$architecture" "$layout")
 [ "$(echo "$found" | sha256sum)" = "$checksum  -" ] || { echo "$reference changed during the download" >&2; exit 1; }

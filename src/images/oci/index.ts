@@ -41,16 +41,24 @@ function getScriptArgs(source: OciSource, processor: string): readonly string[] 
 /** The image's CPU architecture does not match the machine that runs the guests. */
 export class ArchitectureMismatchError extends LabError {}
 
+/** The image's registry is down or unreachable, which says nothing about lab.yaml. */
+export class RegistryUnavailableError extends LabError {}
+
+/** The exit code of `run_skopeo` (skopeo.sh) for an unavailable registry. */
+const registryUnavailableCode = 75;
+
 /**
  * Reads an image's digest as 64 hexadecimal digits. Images with the same layers have the same digest.
  * @param processor - the CPU architecture of the machine that runs the guests
  * @throws ArchitectureMismatchError if the image is for a different architecture
+ * @throws RegistryUnavailableError
  * @throws LabError with the error message from skopeo(1)
  */
 export async function readOciImageDigest(local: Host, source: OciSource, processor: string): Promise<string> {
   const { code, stdout, stderr } = await runToExit(local, sh(inspectImage, ...getScriptArgs(source, processor)));
   // skopeo writes: time="…" level=fatal msg="…"
   const message = /level=fatal msg="(.*)"/.exec(stderr)?.[1]?.replaceAll('\\"', '"') ?? stderr.trim();
+  if (code === registryUnavailableCode) throw new RegistryUnavailableError(message);
   if (code !== 0) throw new LabError(message || `skopeo exited with code ${code}`);
   const [actual = ''] = stdout.split(' ');
   const desired = toOciArchitecture(processor);
