@@ -8,6 +8,7 @@ import filterLoginOutputScript from '../hosts/filter-login-output.sh';
 import { linkSshDirectory, sshDirectoryPath } from '../labs/registry.ts';
 import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
+import { quoteSshPath } from '../util/quote.ts';
 
 interface SshConfig {
   readonly path: string;
@@ -49,9 +50,6 @@ export async function writeSshConfig(context: LabContext): Promise<SshConfig> {
   await linkSshDirectory(journal.path);
   return { path, text, guests };
 }
-
-/** Quotes a path for ssh_config(5) to protect spaces, and doubles each % because ssh expands tokens such as %h. */
-const quoteSshPath = (path: string) => `"${path.replaceAll('%', '%%')}"`;
 
 /**
  * Renders an ssh_config(5) file for the lab's guests.

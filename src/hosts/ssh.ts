@@ -4,7 +4,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { UnreachableError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
-import { createPrivateTempDirectory } from '../util/private-directory.ts';
+import { createPrivateSocketDirectory } from '../util/private-directory.ts';
 import { sh } from '../model/sh.ts';
 import { poll } from '../util/poll.ts';
 import filterLoginOutputScript from './filter-login-output.sh';
@@ -35,12 +35,23 @@ const hostKeepaliveSettings = ['ServerAliveInterval=5', 'ServerAliveCountMax=4']
 export const guestKeepaliveSettings = ['ServerAliveInterval=15', 'ServerAliveCountMax=8'];
 
 /**
- * Overrides ~/.ssh/config settings meant for interactive logins: a remote command such as tmux, port forwarding,
- * and a local command whose output would mix with lab's.
- * Only `buildHostArgs` uses them. Guest logins run ssh on the host, whose OpenSSH may predate 7.6 and reject
- * RemoteCommand.
+ * Overrides ~/.ssh/config settings meant for interactive logins or tunnels: a remote command such as tmux, port
+ * forwarding, a local command whose output would mix with lab's, a session without stdin or without a command, and
+ * a limit on how long a command may be silent.
+ * Older clients reject the newer settings. Only the first IgnoreUnknown counts, so it must also cover whatever the
+ * user's own one lists; `readUserControlPath` still reports a misspelt setting.
+ * Guest logins need no overrides, because they ignore the configuration.
  */
-const overrides = ['RemoteCommand=none', 'ClearAllForwardings=yes', 'PermitLocalCommand=no'];
+const overrides = [
+  'IgnoreUnknown=*',
+  'RemoteCommand=none',
+  'ClearAllForwardings=yes',
+  'PermitLocalCommand=no',
+  'StdinNull=no',
+  'SessionType=default',
+  'ForkAfterAuthentication=no',
+  'ChannelTimeout=none',
+];
 
 /** Returns the ssh arguments that a user would pass to connect manually. */
 const buildManualArgs = ({ destination, port, options = [] }: SshLogin) => [
@@ -129,7 +140,7 @@ const buildProxyPrefix = (login: SshLogin) =>
   quoteForProxy([
     ...sshViaSocketArgv(controlSocketPath(getSharedConnectionName(login))),
     '-T',
-    ...toSshOptions(overrides),
+    ...toSshOptions([...overrides, 'LogLevel=ERROR']),
     ...buildManualArgs(login),
   ]);
 
@@ -212,9 +223,12 @@ async function isConnectionAlive(login: SshLogin, socket: string, deadline?: Abo
 
 /**
  * Returns the user's own control socket (ControlPath in ssh_config(5)), or '' or `none` if it is not configured.
+ * @throws UnreachableError if ssh rejects the user's configuration
  */
-async function readUserControlPath(login: SshLogin): Promise<string> {
-  const { stdout } = await startProgram(['ssh', '-G', ...buildManualArgs(login)], { stdin: 'ignore', buffer: true });
+async function readUserControlPath(login: SshLogin, host: string): Promise<string> {
+  const args = buildManualArgs(login);
+  const { stdout, stderr, exitCode } = await startProgram(['ssh', '-G', ...args], { stdin: 'ignore', buffer: true });
+  if (stderr.includes('bad configuration options')) throw createSshError(host, stderr, exitCode, quoteArgv(args));
   return /^controlpath (.+)$/m.exec(stdout)?.[1] ?? '';
 }
 
@@ -223,10 +237,15 @@ export const getSharedConnectionName = ({ destination, port }: SshLogin) =>
   hash('sha256', `${destination} ${port ?? ''}`).slice(0, 12);
 
 /**
- * Returns a connection's control socket path. It must be short: Linux allows 107 bytes (unix(7)) and ssh adds 17.
+ * Returns a connection's control socket path, which needs no escaping for ssh.
+ * @param name - may contain %C, which ssh expands to 40 characters
  * @throws LabError if other users can modify the directory
  */
-export const controlSocketPath = (name: string): string => join(createPrivateTempDirectory(), name);
+export function controlSocketPath(name: string): string {
+  // ssh first binds the socket under a name that is 17 characters longer.
+  const nameBytes = name.replace('%C', 'C'.repeat(40)).length + 17;
+  return join(createPrivateSocketDirectory(nameBytes), name);
+}
 
 /** @param ownedConnection - the name of a connection to close together with the channel */
 const createChannel = (socket: string, login: SshLogin, ownedConnection?: string): HostChannel => ({
@@ -257,7 +276,7 @@ export async function openSshChannel(
     if (await isConnectionAlive(login, ownSocket)) return channel(ownSocket);
     await closeSshConnection(name);
   }
-  const userSocket = await readUserControlPath(login);
+  const userSocket = await readUserControlPath(login, host);
   if (await isConnectionAlive(login, userSocket)) return channel(userSocket);
   await terminal(login.destination, (mayPrompt) => logIn(login, host, ownSocket, mayPrompt)).catch(
     async (error: unknown) => {
@@ -277,7 +296,7 @@ export async function openSshChannel(
  * @throws HostKeyMismatchError
  */
 export async function openSshWithDeadline(login: SshLogin, host: string, deadline: AbortSignal): Promise<HostChannel> {
-  for (const socket of [controlSocketPath(getSharedConnectionName(login)), await readUserControlPath(login)])
+  for (const socket of [controlSocketPath(getSharedConnectionName(login)), await readUserControlPath(login, host)])
     if (await isConnectionAlive(login, socket, deadline)) return createChannel(socket, login);
   const name = randomBytes(6).toString('hex');
   try {

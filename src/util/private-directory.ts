@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { LabError } from '../model/errors.ts';
 import { createDirectory } from './create-directory.ts';
 
@@ -23,15 +23,36 @@ function isSafeParent(directory: string): boolean {
   return directory === '/' || isSafeParent(dirname(directory));
 }
 
+function getDirectoryName(): string {
+  const uid = process.geteuid?.() ?? 0;
+  return `lab-${uid === 0 ? readOuterUid() : uid}`;
+}
+
 /**
  * Creates the temporary directory shared by all of a user's runs, and returns its path. This is /tmp/lab-UID, or
  * ~/.cache/lab-UID if another user has taken that name or could replace the directory.
  * @throws LabError if neither directory is safe, or any error from mkdir(2)
  */
-export function createPrivateTempDirectory(): string {
+export const createPrivateTempDirectory = (): string =>
+  createFirstSafeDirectory([tmpdir(), join(homedir(), '.cache')].map((parent) => join(parent, getDirectoryName())));
+
+/** Linux limits the path of a socket to this many bytes (unix(7)). */
+const maxSocketPathBytes = 107;
+
+/**
+ * Like `createPrivateTempDirectory`, for ssh(1)'s control sockets. /tmp replaces a TMPDIR that is too long for a
+ * socket, or has a character that ssh would interpret: it expands %h and ${HOME}, and the latter has no escape.
+ * @param nameBytes - the length of the socket's name
+ */
+export function createPrivateSocketDirectory(nameBytes: number): string {
+  const isUsable = (path: string) =>
+    Buffer.byteLength(path) + 1 + nameBytes <= maxSocketPathBytes && !/[%$"\\\n]/.test(path);
+  const parents = new Set([tmpdir(), '/tmp', join(homedir(), '.cache')]);
+  return createFirstSafeDirectory([...parents].map((parent) => resolve(parent, getDirectoryName())).filter(isUsable));
+}
+
+function createFirstSafeDirectory(candidates: readonly string[]): string {
   const uid = process.geteuid?.() ?? 0;
-  const name = `lab-${uid === 0 ? readOuterUid() : uid}`;
-  const candidates = [join(tmpdir(), name), join(homedir(), '.cache', name)];
   for (const directory of candidates) {
     createDirectory(dirname(directory), 0o700);
     if (!isSafeParent(realpathSync(dirname(directory)))) continue;
@@ -41,6 +62,6 @@ export function createPrivateTempDirectory(): string {
   }
   throw new LabError(
     `cannot create a private directory: other users have access to ${candidates.join(' and ')}`,
-    'set TMPDIR to a directory that only you can write to',
+    'set TMPDIR to a directory that has a short path and that only you can write to',
   );
 }

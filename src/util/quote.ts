@@ -14,3 +14,6 @@ export function renderShellVariables(values: Readonly<Record<string, string>>): 
     .map(([name, value]) => `${name}=${quoteShellWord(value)}\n`)
     .join('');
 }
+
+/** Quotes a path for ssh_config(5) or `ssh -o`, and doubles each % because ssh expands tokens such as %h. */
+export const quoteSshPath = (path: string): string => `"${path.replaceAll('%', '%%').replaceAll(/["\\]/g, '\\$&')}"`;

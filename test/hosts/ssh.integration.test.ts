@@ -15,6 +15,7 @@ import {
 } from '../../src/hosts/ssh.ts';
 import { HostKeyMismatchError, UnreachableError } from '../../src/model/errors.ts';
 import { isRunning } from '../processes.ts';
+import { quoteSshPath } from '../../src/util/quote.ts';
 import { sshdPath, startSshd } from './sshd.ts';
 
 /* Tests host key checks and connection sharing against a real sshd on loopback. */
@@ -98,8 +99,10 @@ describe(`a real sshd (${sshdPath})`, () => {
       const forward = `LocalForward ${(busy.address() as AddressInfo).port} 127.0.0.1:9`;
       const settings = ['RemoteCommand tmux new -A -s work', 'RequestTTY yes', forward, 'ExitOnForwardFailure yes'];
       const local = ['PermitLocalCommand yes', 'LocalCommand echo welcome'];
+      const tunnel = ['StdinNull yes', 'SessionType none', 'ForkAfterAuthentication yes'];
+      const otherClients = ['IgnoreUnknown UseKeychain', 'UseKeychain yes'];
       const shared = kind === 'shared' ? 'people' : undefined;
-      const login = createLogin(knownHostsEntry('host'), ...settings, ...local);
+      const login = createLogin(knownHostsEntry('host'), ...settings, ...local, ...tunnel, ...otherClients);
       const hosts = new HostConnectionPool({ hosts: routeToDom0(login, shared) });
       try {
         expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n');
@@ -112,6 +115,33 @@ describe(`a real sshd (${sshdPath})`, () => {
     },
     120_000,
   );
+
+  test('a misspelt SSH setting is an error, as it is for ssh', async () => {
+    const login = createLogin(knownHostsEntry('host'), 'ProxyJmup bastion');
+
+    await expect(openSshChannel(login, 'dom0')).rejects.toThrow('Bad configuration option: proxyjmup');
+  });
+
+  test.for(['a'.repeat(60), 'é'.repeat(30), 'feature%2Fx', '${UNSET}', 'a b'])(
+    'a host is reachable if TMPDIR ends in %s',
+    { timeout: 120_000 },
+    async (name, { onTestFinished }) => {
+      fs.mkdirSync(tempPath(name));
+      process.env.TMPDIR = tempPath(name);
+      onTestFinished(() => void (process.env.TMPDIR = directory));
+
+      expect(await countLogins({ hosts: routeToDom0(createLogin(knownHostsEntry('host'))) }, 'dom0')).toBe(1);
+    },
+  );
+
+  test('ssh finds a key whose path has a percent sign, a space and a quote', async () => {
+    const key = tempPath('a%2F "b');
+    fs.copyFileSync(tempPath('login'), key);
+    const login = createLogin(knownHostsEntry('host'));
+    const options = login.options.toSpliced(login.options.indexOf('-i'), 2, '-o', `IdentityFile=${quoteSshPath(key)}`);
+
+    expect(await countLogins({ hosts: routeToDom0({ ...login, options }) }, 'dom0')).toBe(1);
+  }, 120_000);
 
   test('programs run in English on dom0 and in guests, but in the user’s locale under `lab ssh`', async () => {
     vi.stubEnv('LC_ALL', 'de_DE.UTF-8');

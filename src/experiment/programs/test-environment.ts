@@ -54,7 +54,7 @@ export async function buildSshMultiplexingArgs(): Promise<readonly string[]> {
   const { stderr } = await startProgram(['ssh', '-V'], { buffer: true });
   // Before OpenSSH 8.5, the control master holds stderr open, so `$(ssh molly ls 2>&1)` would block until it exits.
   if (/^OpenSSH_([1-7]\.|8\.[0-4])/.test(stderr)) return [];
-  const path = `ControlPath="${controlSocketPath(randomBytes(4).toString('hex')).replaceAll('%', '%%')}-%C"`;
+  const path = `ControlPath="${controlSocketPath(`${randomBytes(4).toString('hex')}-%C`)}"`;
   const settings = [path, 'ControlMaster=auto', 'ControlPersist=10', 'ServerAliveInterval=5', 'ServerAliveCountMax=2'];
   return settings.flatMap((setting) => ['-o', setting]);
 }

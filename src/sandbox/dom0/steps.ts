@@ -17,6 +17,7 @@ import { type SandboxPaths, getSandboxPaths } from '../host/paths.ts';
 import { buildSandboxSshProxy } from '../host/channel.ts';
 import { hasHostBooted, readSandboxInitPid } from '../host/start.ts';
 import { renderDom0DomainXml } from './domain.ts';
+import { quoteSshPath } from '../../util/quote.ts';
 import { dom0Address, dom0SshKeyPath, dom0KnownHostsPath } from './image.ts';
 
 /** Builds a virsh command. `-k 0` disables keepalives, because a busy libvirtd can take over 30 s to respond. */
@@ -134,12 +135,12 @@ export async function readDom0SshTarget(local: HostReader, paths: SandboxPaths) 
   const initPid = await readSandboxInitPid(local, paths);
   if (!(initPid && (await local.stat(`/proc/${initPid}/root/run/libvirt/qemu/dom0.pid`))))
     throw new NotReadyError('sandbox.dom0', 'the sandbox is not running', 'to start it, run: lab sandbox up');
-  // ssh expands tokens such as %h in these paths, so % must be escaped as %%.
-  // The known_hosts path is quoted because it may contain spaces.
-  const toSshPath = (file: string) => join(paths.changes, file).replaceAll('%', '%%');
+  const toSshPath = (file: string) => quoteSshPath(join(paths.changes, file));
   const settings = [
+    // `-i` cannot name a file with a % in its path: ssh checks the path as it is, and then expands it.
+    `IdentityFile=${toSshPath(dom0SshKeyPath)}`,
     'IdentitiesOnly=yes',
-    `UserKnownHostsFile="${toSshPath(dom0KnownHostsPath)}"`,
+    `UserKnownHostsFile=${toSshPath(dom0KnownHostsPath)}`,
     'GlobalKnownHostsFile=/dev/null',
     'KexAlgorithms=curve25519-sha256',
     // An emulated dom0 is slow to respond while its guests are busy.
@@ -149,6 +150,6 @@ export async function readDom0SshTarget(local: HostReader, paths: SandboxPaths) 
   ];
   return {
     destination: `root@${dom0Address}`,
-    options: ['-F', '/dev/null', '-i', toSshPath(dom0SshKeyPath), ...settings.flatMap((setting) => ['-o', setting])],
+    options: ['-F', '/dev/null', ...settings.flatMap((setting) => ['-o', setting])],
   };
 }
