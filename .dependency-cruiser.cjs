@@ -54,6 +54,15 @@ const nestedLayers = (layer) =>
     .filter((other) => other.startsWith(`${layer}/`))
     .map(inside);
 
+/** The places where text leaves lab, and those that cut it on the way, after which a secret is not recognised. */
+const redactingFiles = [
+  'cli/(terminal|observer|layout|reporters/terminal-view)',
+  'engine/journal',
+  'experiment/report/(manifest|junit|lab-file)',
+  '(open-lab|redact-calls)',
+  'model/excerpt',
+].map((name) => `^src/${name}\\.ts$`);
+
 /** Any layer may start a local program. */
 const alwaysAllowed = '^src/hosts/programs\\.ts$';
 
@@ -137,11 +146,17 @@ module.exports = {
       from: { path: inside('src/experiment/(history|verdict|report/wording)') },
       to: {
         pathNot: [
-          '^src/(util/(text|time-span|redact-secrets)|drivers/clusters/view)',
+          '^src/(util/(text|time-span)|model/excerpt|drivers/clusters/view)',
           inside('src/experiment/(history|verdict|report/wording)'),
         ],
         dependencyTypesNot: ['type-only'],
       },
+    },
+    {
+      name: 'secrets are redacted only where text leaves lab',
+      severity: 'error',
+      from: { pathNot: redactingFiles },
+      to: { path: '^src/model/redact\\.ts$' },
     },
     {
       name: 'no import cycles',

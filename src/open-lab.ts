@@ -23,12 +23,13 @@ import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from './
 import { readLabStatus, type Status } from './api/status.ts';
 import { provisionLab, type ProvisionOptions } from './api/up.ts';
 import { awaitClusterCondition, type WaitCondition, toWaitArgs } from './api/wait.ts';
-import { maskSecretsInData } from './model/secrets.ts';
+import { redactSecretsInData } from './model/redact.ts';
+import { redactCall, redactCalls } from './redact-calls.ts';
 
 /**
  * An event emitted while a call is in progress. A run emits `outline`, then `started`, `progress` and `step` for
  * each step, and finally `summary`. The `step` and `summary` events match the output of `lab up --json`.
- * Secrets are masked.
+ * Secrets are redacted.
  */
 export type LabEvent = Exclude<EngineEvent, StepEvent> | StepRecord | NoticeEvent | ResourceFailedEvent;
 
@@ -147,8 +148,9 @@ export interface LabHandle {
  * const { stdout } = await lab.guest('frederick').$`crm_mon -1`;
  * await lab.destroy();
  */
-export const openLab = (options: LabOptions = {}): Promise<LabHandle> =>
-  new Promise((resolve) => resolve(createLabHandle(createLibrarySession(options))));
+export const openLab: (options?: LabOptions) => Promise<LabHandle> = redactCall(async (options: LabOptions = {}) =>
+  createLabHandle(createLibrarySession(options)),
+);
 
 // JavaScript callers have no type checking, and ignoring a misspelt option could mean waiting for the wrong thing.
 const names = z.array(z.string());
@@ -195,7 +197,7 @@ export function createLibrarySession(options: LabOptions): Session {
   const { onEvent, ask, ...others } = checkOptions('openLab', options);
   const forwardEvent = (event: SessionEvent) => {
     const labEvent = toLabEvent(event);
-    if (labEvent) onEvent?.(maskSecretsInData(labEvent));
+    if (labEvent) onEvent?.(redactSecretsInData(labEvent));
   };
   // The CLI reads the same variables, and `lab test` sets them for its tests.
   const variables = Object.entries(others.env ?? process.env).filter(([, value]) => value !== '');
@@ -209,7 +211,7 @@ export function createLibrarySession(options: LabOptions): Session {
     ...others,
     ...selection,
     onEvent: onEvent && forwardEvent,
-    ask: ask && ((question: Question) => ask(maskSecretsInData(question))),
+    ask: ask && ((question: Question) => ask(redactSecretsInData(question))),
   };
   loadLabConfig(session);
   return session;
@@ -238,7 +240,7 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   async function trackCall<T>(words: readonly string[], work: () => Promise<T>): Promise<T> {
     const onEnd = onCall?.(['lab', ...words].join(' '));
     try {
-      return maskSecretsInData(await work());
+      return await work();
     } finally {
       onEnd?.();
     }
@@ -248,13 +250,13 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   const runUp = async (options: ProvisionOptions, dryRun: boolean) =>
     (await provisionLab(session, { ...checkOptions('up', options), dryRun })).steps.map(toStepRecord);
   const yes = session.ask === undefined;
-  return {
+  return redactCalls<LabHandle>({
     up: (options = {}) => trackCall(['up'], () => runUp(options, false)),
-    plan: (options = {}) => runUp(options, true).then(maskSecretsInData),
+    plan: (options = {}) => runUp(options, true),
     down: () => trackCall(['down'], () => stopLab(session)).then(() => undefined),
     destroy: () => trackCall(['destroy'], () => destroyLab(session, { yes })),
-    status: async () => maskSecretsInData((await readLabStatus(session)).status),
-    doctor: async ({ fix } = {}) => maskSecretsInData(omitChanges(await runDoctor(session, fix))),
+    status: async () => (await readLabStatus(session)).status,
+    doctor: async ({ fix } = {}) => omitChanges(await runDoctor(session, fix)),
     fenceTest: () => trackCall(['fence-test'], () => runNoOpFenceTest(session)),
     fault(name, ...args) {
       const last = args.at(-1);
@@ -285,7 +287,7 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
       name: getGuestByName(loadLabConfig(session), name).name,
       $: createGuestShell(session, name, onCall),
     }),
-  };
+  });
 }
 
 /** Strips the fix changes from a doctor report, because they may contain secret files. */

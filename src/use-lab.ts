@@ -2,6 +2,7 @@ import { createLabHandle, type LabHandle, type LabOptions, createLibrarySession 
 import type { ExperimentRunner } from './experiment/run/experiment.ts';
 import { recordExternalTest } from './experiment/test-runner/external-test.ts';
 import { saveLogsOnStartFailure } from './experiment/run/saved-logs.ts';
+import { redactCall } from './redact-calls.ts';
 
 /** Options for `useLab`. */
 export interface UseLabOptions extends LabOptions {
@@ -55,7 +56,9 @@ const getRunnerPid = () => (process.send || process.env.NODE_TEST_CONTEXT ? proc
  *   expect(await lab.guest('frederick').$`cat /shared/greeting`.text()).toBe('hello\n');
  * });
  */
-export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}): Promise<RecordedLab> {
+export const useLab: (options?: UseLabOptions) => Promise<RecordedLab> = redactCall(startRecordedLab);
+
+async function startRecordedLab({ name = 'useLab', ...options }: UseLabOptions = {}): Promise<RecordedLab> {
   const session = createLibrarySession(options);
   await endPreviousRecording?.();
   const started = Promise.withResolvers<ExperimentRunner>();
@@ -91,5 +94,5 @@ export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}
     drawWhileRecording();
     return drawWhileRecording;
   });
-  return { ...lab, endRecording };
+  return { ...lab, endRecording: redactCall(endRecording) };
 }

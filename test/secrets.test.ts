@@ -159,16 +159,13 @@ describe.each(worlds)('%s', (_, lab, createWorld, minKeyCount) => {
   });
 });
 
-test('the plan shows no password in its copy of lab.yaml', async () => {
+test('the plan does not show its copy of lab.yaml, whose comments may hold a password', async () => {
   const { hosts } = await createTestWorld();
-  const renderDiff = async (source: string) => {
-    const copy = ensureLabYamlCopied(scopeLabToHost({ ...defaultLab, source }));
-    const changes = await copy.plan(createStepReaders(placeholderStep, { hosts, gate: async () => {} }));
-    return changes.map((change) => change.is === 'file' && formatFileDiff(change)).join();
-  };
+  const copy = ensureLabYamlCopied(scopeLabToHost({ ...defaultLab, source: '# log in with hunter2' }));
 
-  expect(await renderDiff('name: hunter2')).toContain('hunter2');
-  expect(await renderDiff('# --password=hunter2')).not.toContain('hunter2');
+  const changes = await copy.plan(createStepReaders(placeholderStep, { hosts, gate: async () => {} }));
+
+  expect(changes.map((change) => change.is === 'file' && formatFileDiff(change))).toEqual([undefined]);
 });
 
 test('root can log in to a sandboxed dom0 only with the sandbox key', () => {

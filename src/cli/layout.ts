@@ -1,5 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
 import wrapAnsi from 'wrap-ansi';
+import { redactSecrets } from '../model/redact.ts';
+
+/** Word-wraps text. It is redacted first, because a line break could separate a secret from what marks it. */
+export const wrapText = (text: string, width: number, options?: Parameters<typeof wrapAnsi>[2]): string =>
+  wrapAnsi(redactSecrets(text), width, options);
 
 /**
  * Returns `prefix` followed by `text`, word-wrapped with a hanging indent if stdout is a terminal. Piped output
@@ -11,7 +16,7 @@ export function wrapToTerminal(prefix: string, text: string, margin = 0): string
   const indent = ' '.repeat(stripVTControlCharacters(prefix).length);
   const width = columns - indent.length - margin;
   if (!isTTY || width < 20) return prefix + text;
-  return prefix + wrapAnsi(text, width).replaceAll('\n', `\n${indent}`);
+  return prefix + wrapText(text, width).replaceAll('\n', `\n${indent}`);
 }
 
 /** Matches the words that introduce a command or a setting, which extends to the end of the line. */
@@ -33,7 +38,7 @@ export function wrapMessage(
     if (fits(line) || indent.length >= 4) return line;
     const introduction = commandIntroduction.exec(line);
     const end = introduction ? introduction.index + introduction[0].length : line.length;
-    const prose = indent + wrapAnsi(line.slice(0, end).trim(), columns - 2).replaceAll('\n', '\n  ');
+    const prose = indent + wrapText(line.slice(0, end).trim(), columns - 2).replaceAll('\n', '\n  ');
     const command = line.slice(end);
     if (command === '') return prose;
     return fits(`${prose.split('\n').at(-1) ?? ''} ${command}`) ? `${prose} ${command}` : `${prose}\n    ${command}`;

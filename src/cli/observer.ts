@@ -3,11 +3,11 @@ import type { CommandObserver } from '../hosts/shell-host.ts';
 import { invalidInput } from '../model/errors.ts';
 import { readProgressLine } from './progress-line.ts';
 import { indentLines, toPlainText } from '../util/text.ts';
-import { maskSecrets } from '../model/secrets.ts';
+import { elideMiddle } from '../model/excerpt.ts';
+import { redactSecrets } from '../model/redact.ts';
 
-/** Elides the middle of a long command. Some embed a whole script between the shell and its arguments. */
-const elideMiddle = (command: string) =>
-  command.length > 300 ? `${command.slice(0, 200)} … ${command.slice(-100)}` : command;
+/** Some commands embed a whole script between the shell and its arguments. */
+const maxCommandLength = 400;
 
 /**
  * Creates an observer that feeds the progress line and logs reads and commands for `--debug` and LAB_DEBUG.
@@ -26,11 +26,11 @@ export function createCommandObserver(debug: boolean): CommandObserver {
       if (!debug && file === undefined) return;
       const seconds = ((performance.now() - startedAt) / 1000).toFixed(3);
       const result = code === undefined ? ending : `exit code ${code}`;
-      const command = elideMiddle(maskSecrets(toPlainText(operation)).replaceAll('\n', ' '));
-      const lines = maskSecrets(toPlainText(stderr)).split('\n', 3).filter(Boolean);
+      const command = elideMiddle(toPlainText(operation), maxCommandLength, ' … ').replaceAll('\n', ' ');
+      const lines = toPlainText(stderr).split('\n', 3).filter(Boolean);
       const text = [`${at} ${host} ${seconds} s, ${result}: ${command}`, ...lines.map((line) => indentLines(line, 4))];
       if (debug) process.stderr.write(`${text.join('\n')}\n`);
-      if (file !== undefined) writeSync(file, `${text.join('\n')}\n`);
+      if (file !== undefined) writeSync(file, redactSecrets(`${text.join('\n')}\n`));
     };
   };
 }

@@ -5,7 +5,7 @@ import { type HostName, formatHostName } from '../model/host.ts';
 import { escapeControlCharacters } from '../util/text.ts';
 import { canOverwriteLines, createRawStream } from './terminal.ts';
 import { formatTiming } from './timing.ts';
-import { maskSecrets } from '../model/secrets.ts';
+import { truncateText } from '../model/excerpt.ts';
 
 /** The host of each read that is in progress. */
 const pendingReads: HostName[] = [];
@@ -38,9 +38,8 @@ function writeTransient(text: string): void {
 
 /** Draws the line and returns the cursor to its start, so that the next output overwrites it. */
 function overwrite(line: string): void {
-  const text = maskSecrets(line);
-  const width = process.stderr.columns - 1;
-  writeTransient(`\r\x1b[K${text.length > width ? `${text.slice(0, width - 1)}…` : text}\r`);
+  // The last column stays free, and the ellipsis needs another.
+  writeTransient(`\r\x1b[K${truncateText(line, process.stderr.columns - 2)}\r`);
   isVisible = true;
 }
 

@@ -1,5 +1,5 @@
 import { escapeControlCharacters } from '../util/text.ts';
-import { maskSecrets } from '../model/secrets.ts';
+import { redactSecrets } from '../model/redact.ts';
 
 /** Whether a terminal understands escape sequences. */
 const supportsEscapes = ({ isTTY }: NodeJS.WriteStream) => isTTY && !['', 'dumb'].includes(process.env.TERM ?? '');
@@ -15,14 +15,16 @@ const cursorToggles = ['\x1b[?25l', '\x1b[?25h'];
 
 /**
  * Patches a stream to strip escape sequences from every string, so that text from guests and hosts cannot move the
- * cursor and overwrite lab's output. Also masks secrets.
+ * cursor and overwrite lab's output. Also redacts secrets.
  * Buffers pass through unchanged, which `lab ssh`, `lab rewrite`, `createColourStream` and `createRawStream` rely on.
  */
 export function installEscapeFilter(stream: NodeJS.WriteStream): void {
   const write = stream.write.bind(stream) as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...more: unknown[]) =>
     write(
-      typeof chunk === 'string' && !cursorToggles.includes(chunk) ? escapeControlCharacters(maskSecrets(chunk)) : chunk,
+      typeof chunk === 'string' && !cursorToggles.includes(chunk)
+        ? escapeControlCharacters(redactSecrets(chunk))
+        : chunk,
       ...more,
     );
 }
@@ -36,10 +38,11 @@ const colourPattern = new RegExp(String.raw`(\x1b\[(?:${Object.values(styleCodes
 /** Wraps a stream so that lab's colours pass through. All other escape sequences are still stripped. */
 export function createColourStream(stream: NodeJS.WriteStream): NodeJS.WriteStream {
   if (!supportsColour(stream)) return stream;
+  // Each part is also redacted on its own, or a colour code would count as the end of the secret before it.
   return bypassFilter(stream, (text) =>
     text
       .split(colourPattern)
-      .map((part, n) => (n % 2 === 0 ? escapeControlCharacters(part) : part))
+      .map((part, n) => (n % 2 === 0 ? escapeControlCharacters(redactSecrets(part)) : part))
       .join(''),
   );
 }
@@ -58,7 +61,7 @@ const bypassFilter = (stream: NodeJS.WriteStream, transform: (text: string) => s
     get(target, key) {
       if (key !== 'write') return Reflect.get(target, key) as unknown;
       return (chunk: string | Uint8Array, ...more: []) =>
-        target.write(typeof chunk === 'string' ? Buffer.from(transform(maskSecrets(chunk))) : chunk, ...more);
+        target.write(typeof chunk === 'string' ? Buffer.from(redactSecrets(transform(chunk))) : chunk, ...more);
     },
     set: (target, key, value) => key === 'write' || Reflect.set(target, key, value),
   });

@@ -1,5 +1,4 @@
 import { type Document, parseDocument, stringify, type Tags } from 'yaml';
-import { redactSecrets } from '../util/redact-secrets.ts';
 import type { Lab, Network } from './lab.ts';
 import { parseYamlSource } from './yaml-source.ts';
 
@@ -11,12 +10,12 @@ const parseValues = (source: string) => parseYamlSource(source, 'lab.yaml').data
 /**
  * Formats the lines that the user must put in lab.yaml to apply a patch, one per key:
  * `network: { mac: …, subnet: 192.168.78.0/24 }`. Each line includes the key's unchanged values, so it can replace
- * the old line. Passwords are redacted because hints end up in logs.
+ * the old line.
  */
 export function formatPatchedYamlLines({ source }: Pick<Lab, 'source'>, values: ConfigPatch): readonly string[] {
   const all = mergeConfigPatch(parseValues(source), values);
   const flow = { collectionStyle: 'flow', lineWidth: 0 } as const;
-  return Object.keys(values).map((key) => redactSecrets(`${key}: ${stringify(all[key], flow).trim()}`));
+  return Object.keys(values).map((key) => `${key}: ${stringify(all[key], flow).trim()}`);
 }
 
 /** Nests new network settings under the key that this lab.yaml uses: `networks` or `network`. */

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { isInSubnet, parseSubnet, type Subnet } from './addresses.ts';
 import type { Lab } from './lab.ts';
 import type { ConfigError } from './config-errors.ts';
-import { isSecretName } from '../model/secrets.ts';
+import { isSecretName } from '../model/secret-names.ts';
 
 /** A fence agent option. */
 export type FenceOptionEntry = readonly [name: string, value: string];

@@ -1,16 +1,15 @@
 import { closest, distance } from 'fastest-levenshtein';
-import { redactSecrets } from '../util/redact-secrets.ts';
-import { secretPlaceholder } from '../model/secrets.ts';
+import { truncateText } from '../model/excerpt.ts';
+import { secretPlaceholder } from '../model/secret-layouts.ts';
 
 /** The maximum number of characters of untrusted text, such as a lab.yaml value, to repeat in a message. */
 const MAX_EXCERPT_LENGTH = 60;
 
-/** Makes untrusted text safe for a terminal by redacting it, truncating it and escaping control characters. */
+/** Makes untrusted text safe for a terminal by truncating it and escaping control characters. */
 export function toPrintableExcerpt(input: string, maxLength = MAX_EXCERPT_LENGTH): string {
   // A rejected proxy or image reference may have credentials but no scheme.
-  const text = redactSecrets(input).replace(/^([^\s/:@]+:)[^\s/]+(?=@(?!sha\d))/, `$1${secretPlaceholder}`);
-  const truncated = text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
-  return truncated.replace(
+  const text = input.replace(/^([^\s/:@]+:)[^\s/]+(?=@(?!sha\d))/, `$1${secretPlaceholder}`);
+  return truncateText(text, maxLength).replace(
     /[\p{C}\p{Zl}\p{Zp}]/gu,
     (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`,
   );

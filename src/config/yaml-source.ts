@@ -4,7 +4,8 @@ import { createLocator } from '../util/locator.ts';
 import { pluralize } from '../util/text.ts';
 import { assertWithinSizeLimit } from '../util/user-files.ts';
 import { toPrintableExcerpt, quoteForMessage } from './message-format.ts';
-import { isSecretName, registerOptionSecrets } from '../model/secrets.ts';
+import { isSecretName } from '../model/secret-names.ts';
+import { registerOptionSecrets } from '../model/secrets.ts';
 import { describeLookalike, suggestSyntaxFix } from './yaml-slips.ts';
 import { buildYamlTree, type ConfigKeyPath, toPlainData, type YamlProblem, type YamlValue } from './yaml-tree.ts';
 

@@ -21,7 +21,6 @@ import { assertLabExists } from './lab-not-found.ts';
 import { simulateFreshSandbox } from './places/sandbox.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from './confirm.ts';
 import { assertNotInterrupted, emitSessionEvent, emitNotice, appendLabSelectionFlags } from './session.ts';
-import { maskSecrets } from '../model/secrets.ts';
 
 /** User options that apply to every run. */
 export interface CommonRunOptions {
@@ -66,8 +65,8 @@ function createRunFailedError(
   );
   const error = new RunFailedError(lines.join('\n'), failures[0]?.failure.hint);
   error.failedStepIds = failed.map(({ id }) => id);
-  error.reason = failures.map(({ failure }) => maskSecrets(failure.message)).join('; ');
-  error.detail = failures.flatMap(({ failure }) => failure.detail ?? []).map(maskSecrets);
+  error.reason = failures.map(({ failure }) => failure.message).join('; ');
+  error.detail = failures.flatMap(({ failure }) => failure.detail ?? []);
   const hasChanged = ended.some(({ verdict }) => verdict === 'change');
   error.isRefusal = !hasChanged && failed.every(({ failure }) => failure?.permanent && !failure.detail);
   error.needsRestart = failed.some(({ failure }) => failure?.needsRestart);

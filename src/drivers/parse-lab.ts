@@ -19,6 +19,7 @@ import { clusterDrivers, listFencingDrivers, findHypervisorDriver, assertDriverD
 import { InvalidInputError } from '../model/errors.ts';
 import { registerPublicNames, registerScriptSecrets } from '../model/secrets.ts';
 import { registerCibSecrets } from '../formats/xml.ts';
+import { registerLabSecrets } from '../config/lab-secrets.ts';
 
 /** Cached, because building the schema takes longer than parsing a file with it. */
 let schema: ReturnType<typeof buildLabSchema> | undefined;
@@ -66,6 +67,7 @@ export function createLabResolver(
 ): (discovered?: DiscoveredLabState) => Lab {
   const source = parseYamlSource(text, file);
   const { disabledServices, virtualIps, ...config } = parseConfig(source, file);
+  registerLabSecrets(config, file);
   const [network, ...otherNetworks] = resolveNetworkSpecs(config);
   const stateDirectories = config.directory
     ? ['state/lab', 'cache/lab'].map((name) => resolve(config.directory ?? '', name))

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { getErrorMessage } from '../model/errors.ts';
 import { createDirectory } from '../util/create-directory.ts';
 import type { Evidence } from '../model/step.ts';
-import { maskSecretsInData } from '../model/secrets.ts';
+import { redactSecretsInData } from '../model/redact.ts';
 
 const text = z.string();
 const evidenceSchema = z.looseObject({ passed: z.boolean(), message: text, transcript: z.array(text) });
@@ -150,7 +150,7 @@ export class Journal {
   }
 }
 
-const serializeEntry = (entry: Entry) => `${JSON.stringify(maskSecretsInData(entry))}\n`;
+const serializeEntry = (entry: Entry) => `${JSON.stringify(redactSecretsInData(entry))}\n`;
 
 function parseEntry(line: string): readonly Entry[] {
   try {

@@ -4,7 +4,6 @@ import { quoteArgv } from '../util/quote.ts';
 import { type BasicChange, getNewContentDigest, type FileChange } from '../model/change.ts';
 import { escapeControlCharacters, indentLines } from '../util/text.ts';
 import type { Failure, StepEvent } from '../model/event.ts';
-import { redactFileContent } from '../util/redact-secrets.ts';
 
 const formatMode = (mode: number) => mode.toString(8).padStart(4, '0');
 
@@ -28,7 +27,7 @@ export function formatFileDiff({ path, before, after, secret, large }: FileChang
   const maxEditLength = old === undefined ? Infinity : maxDiffEdits;
   const options = { context: 3, headerOptions: FILE_HEADERS_ONLY, maxEditLength };
   const diff = createTwoFilesPatch(from, path, old ?? '', text, undefined, undefined, options);
-  return redactFileContent(diff ?? `(diff omitted: more than ${maxDiffEdits} lines differ)`);
+  return diff ?? `(diff omitted: more than ${maxDiffEdits} lines differ)`;
 }
 
 /** A change as printed by `--json`. For a secret file, only the digest is included. */
@@ -78,7 +77,7 @@ export function toChangeRecord(change: BasicChange): ChangeRecord {
   if (change.is === 'wait') return { is: change.is, message: change.message };
   if (change.is === 'act') return { is: change.is, on: change.on, message: change.message, destroys: change.destroys };
   const { is, on, argv, input, why, destroys } = change;
-  return { is, on, argv, input: input && redactFileContent(input), why, destroys };
+  return { is, on, argv, input, why, destroys };
 }
 
 export function formatChange(change: BasicChange): string {
@@ -90,8 +89,7 @@ function formatChangeBody(change: BasicChange): string {
   if (change.is === 'file') return formatFileChange(change);
   if (change.is !== 'command') return `* ${change.message}`;
   const why = change.why === undefined ? '' : `# ${change.why}\n`;
-  const stdin =
-    change.input === undefined ? '' : ` <<'EOF'\n${indentLines(redactFileContent(change.input).trimEnd(), 4)}\nEOF`;
+  const stdin = change.input === undefined ? '' : ` <<'EOF'\n${indentLines(change.input.trimEnd(), 4)}\nEOF`;
   return `${why}${change.on ?? ''}$ ${quoteArgv(change.argv)}${stdin}`;
 }
 

@@ -1,7 +1,8 @@
 import { parseXml as parse, XmlComment, XmlElement, XmlError, type XmlNode, XmlText } from '@rgrove/parse-xml';
 import { assertDefined } from '../util/assert-defined.ts';
 import { InvalidInputError, invalidInput, getLocationAtOffset } from '../model/errors.ts';
-import { getRawAttribute, nvpairPattern, registerOptionSecrets, registerPublicNames } from '../model/secrets.ts';
+import { getRawAttribute, nvpairPattern } from '../model/secret-layouts.ts';
+import { registerOptionSecrets, registerPublicNames } from '../model/secrets.ts';
 
 /** An XML element. Names keep their namespace prefixes. */
 export type Element = XmlElement;

@@ -108,7 +108,7 @@ export interface ManuallyEditedFile {
 export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, MayBeUserCommand, MayBeGenerated {
   readonly is: 'command';
   readonly argv: Argv;
-  /** Text for stdin. It appears in the plan, where only registered secrets are masked. */
+  /** Text for stdin. It appears in the plan. */
   readonly input?: string;
   /**
    * The text that `input` replaces, such as a domain's XML. A dry run shows only the differences.

@@ -1,6 +1,6 @@
 import type { CommandStopper } from './host.ts';
 import { describeCommand } from './sh.ts';
-import { maskSecrets, maskSecretsInData } from './secrets.ts';
+import { truncateText } from './excerpt.ts';
 
 /** A location in a text file. Lines and columns are 1-based. */
 export interface SourceLocation {
@@ -26,9 +26,9 @@ export class LabError extends Error {
   readonly exitCode: number = 1;
   readonly hint: string | undefined;
   constructor(message: string, hint?: string) {
-    super(maskSecrets(message));
+    super(message);
     this.name = new.target.name;
-    this.hint = hint && maskSecrets(hint);
+    this.hint = hint;
   }
 
   /**
@@ -66,7 +66,7 @@ export class InvalidInputError extends LabError {
     const all =
       more === 0 ? shown : [...shown, { place: { file: shown[0]?.place.file ?? '' }, message: `and ${more} more` }];
     super(all.map(formatDiagnostic).join('\n'));
-    this.diagnostics = maskSecretsInData(all);
+    this.diagnostics = all;
   }
 
   override explain(localize: (hint: string) => string): string {
@@ -147,8 +147,8 @@ const maxCommandLength = 200;
 
 /** Shortens a command for use in a message. `lab up --dry-run` and `--debug` show it in full. */
 export function truncateCommand(command: string): string {
-  const [line = '', ...more] = maskSecrets(command).split('\n');
-  return more.length > 0 || line.length > maxCommandLength ? `${line.slice(0, maxCommandLength)} …` : line;
+  const [line = '', ...more] = command.split('\n');
+  return truncateText(more.length > 0 ? `${line} …` : line, maxCommandLength);
 }
 
 /** A command that did not succeed. */
@@ -180,7 +180,7 @@ export class CommandFailedError extends LabError {
     super(`${summary}: ${formatCommandFailure(failure)}`, failure.hint);
     this.host = failure.host;
     this.code = failure.code;
-    this.stderr = maskSecrets(failure.stderr);
+    this.stderr = failure.stderr;
   }
 }
 
@@ -237,7 +237,7 @@ export class CommandLostError extends UnreachableError {
   constructor(failure: CommandFailure, reason: string, stop: CommandStopper) {
     const { host } = failure;
     super(host, reason, `before you continue, check that the command has ended on ${host}`);
-    this.message = maskSecrets(`command may still be running on ${host} (${reason}): ${formatCommandFailure(failure)}`);
+    this.message = `command may still be running on ${host} (${reason}): ${formatCommandFailure(failure)}`;
     const ended = new CommandFailedError(failure, `command ended on ${host} with an unknown result (${reason})`);
     this.stop = async (timeoutMs) => ((await stop(timeoutMs)) ? ended : undefined);
   }

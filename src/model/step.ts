@@ -107,7 +107,7 @@ export interface Evidence {
    * `fenced` is the guest that a fence test powered off or restarted.
    */
   readonly measured?: Readonly<Record<string, number | string>>;
-  /** The commands and their output, with secrets redacted. */
+  /** The commands and their output. */
   readonly transcript: readonly string[];
 }
 

@@ -2,7 +2,7 @@ import { quoteArgv } from '../util/quote.ts';
 import { flatMapAsync } from '../util/async-arrays.ts';
 import type { Argv, HostReader } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';
-import { redactSecrets } from '../util/redact-secrets.ts';
+import { truncateText } from '../model/excerpt.ts';
 
 /* Diagnostic commands run automatically on failure, because in CI the guests are gone by the time anyone looks. */
 
@@ -25,11 +25,14 @@ export const isLineFromLastFailure: LineFilter = (_line, index, all) =>
  */
 export async function readDiagnosticOutput(host: HostReader, argv: Argv, isRelevant: LineFilter = () => true) {
   const { stdout, stderr } = await host.read(argv);
-  const all = redactSecrets(`${stdout}\n${stderr}`).split('\n');
+  const all = `${stdout}\n${stderr}`.split('\n');
   const newestFirst = new Set(all.filter((line, n) => isRelevant(line, n, all) && !noisePattern.test(line)).reverse());
   const lines = [...newestFirst].slice(0, outputLimits.lines).reverse();
   if (lines.length === 0) lines.push('(no output)');
-  return [`${host.name}# ${quoteArgv(argv)}`, ...lines.map((line) => `  ${line.slice(0, outputLimits.characters)}`)];
+  return [
+    `${host.name}# ${quoteArgv(argv)}`,
+    ...lines.map((line) => `  ${truncateText(line, outputLimits.characters)}`),
+  ];
 }
 
 /** Creates a `diagnose` callback that runs these commands on the step's host. */

@@ -1,15 +1,8 @@
-import { redactSecrets } from './redact-secrets.ts';
-import { maskSecrets } from '../model/secrets.ts';
+import { truncateText } from '../model/excerpt.ts';
 
 /** Limits on how much of a file is quoted in a list of destructive changes. */
 const maxLines = 10;
 const maxLineLength = 100;
-
-/** Matches a password setting. Unlike `redactSecrets`, this does not stop at `&` or `;`. */
-const passwordPattern = /((?:passwd|password|secret) ?= ?)(?:"[^"]*"|'[^']*'|[^\s,]+)/gi;
-
-const formatLine = (line: string) =>
-  redactSecrets(maskSecrets(line).replace(passwordPattern, '$1(secret)')).slice(0, maxLineLength);
 
 const parseSettingLines = (text: string) =>
   text
@@ -26,7 +19,7 @@ export function describeRemovedLines(file: string, before: string, after: string
   const kept = new Set(parseSettingLines(after));
   const removed = parseSettingLines(before).filter((line) => !kept.has(line));
   if (removed.length === 0) return undefined;
-  const shown = removed.slice(0, maxLines).map(formatLine);
+  const shown = removed.slice(0, maxLines).map((line) => truncateText(line, maxLineLength));
   const more = removed.length > maxLines ? [`… and ${removed.length - maxLines} more`] : [];
   return [`these lines in ${file}:`, ...shown, ...more].join('\n      ');
 }

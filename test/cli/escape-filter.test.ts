@@ -5,6 +5,7 @@ import { installEscapeFilter, createColourStream, createRawStream, styleCodes } 
 import { createStyler } from '../../src/cli/reporters/format.ts';
 import { createTestEnvironment, createTempDirectory } from './process.ts';
 import { createTestTerminal } from './screen.ts';
+import { wrapText } from '../../src/cli/layout.ts';
 
 /* Untrusted output from guests and hosts on a terminal. */
 
@@ -48,6 +49,29 @@ test("lab's own colours and cursor movements pass through", () => {
   createColourStream(stream).write(styled);
   createRawStream(stream).write('\x1b[K');
   expect(write.mock.calls.map(([bytes]) => String(bytes))).toEqual([styled, '\x1b[K']);
+});
+
+test('every stream redacts secrets, and keeps the colour code after one', () => {
+  const { stream } = createFilteredTerminal();
+  const write = vi.spyOn(stream, 'write');
+  const paint = createStyler(true);
+
+  createColourStream(stream).write(paint('red', '+  password: correct horse'));
+  createRawStream(stream).write('<fencedevice name="a" passwd="horse"/>');
+
+  expect(write.mock.calls.map(([bytes]) => String(bytes))).toEqual([
+    paint('red', '+  password: (secret)'),
+    '<fencedevice name="a" passwd="(secret)"/>',
+  ]);
+});
+
+test('a line break between a secret and its option does not reveal it', async () => {
+  const { stream, text } = createFilteredTerminal();
+
+  for (let width = 8; width < 30; width += 3)
+    stream.write(`${wrapText('sshpass -p ZZZZZZZZ ssh', width, { hard: true })} `);
+
+  expect(await text()).not.toContain('Z');
 });
 
 test.each([

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { formatPatchedYamlLines, parseForEditing } from '../../src/config/config-patch.ts';
 import { parseYamlSource } from '../../src/config/yaml-source.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
-import { maskSecrets } from '../../src/model/secrets.ts';
+import { redactSecrets } from '../../src/model/redact.ts';
 
 const parse = (text: string) => parseLab(text, 'lab.yaml');
 const spellings = ['00123', '0x1F', '0o17', '2.10', '1e3', '+5', '-0', '.inf', '.NaN', '12345678901234567890'];
@@ -38,7 +38,7 @@ describe('values are taken as typed', () => {
   test('a numeric password is masked', () => {
     parse('fencing: { options: { <<: { password: 0012345678901234567890 } } }');
 
-    expect(maskSecrets('login 0012345678901234567890 failed')).toBe('login (secret) failed');
+    expect(redactSecrets('login 0012345678901234567890 failed')).toBe('login (secret) failed');
   });
 
   test('when lab writes lab.yaml back', () => {

@@ -18,7 +18,7 @@ test.each([
     command(['mmdebstrap', ...packages], { why: 'mmdebstrap into X' }),
     'mmdebstrap into X',
   ],
-  ['a truncated command line', command(['mmdebstrap', ...packages]), /^mmdebstrap package0 .{150,200} …$/],
+  ['a truncated command line', command(['mmdebstrap', ...packages]), /^mmdebstrap package0 .{150,200}…$/],
   ['its first line', command(['sh', '-c', 'cd /guests\nrm -f a.img']), 'sh -c cd /guests …'],
 ])('messages about a command show %s', async (_, change, expected) => {
   const messages: string[] = [];

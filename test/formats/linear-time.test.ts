@@ -3,6 +3,7 @@ import { formatFileDiff } from '../../src/formats/change-output.ts';
 import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
 import { parseLvmRootOffset } from '../../src/facts/image-root.ts';
 import { findUserAppendedText, renderMarkerLine, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
+import { redactSecrets } from '../../src/model/redact.ts';
 
 /*
  * These parsers read guest-controlled input. If they took quadratic time, a guest could keep lab busy for hours.
@@ -11,7 +12,7 @@ import { findUserAppendedText, renderMarkerLine, addMarkerChecksum } from '../..
 const group = 'VolGroup00 {\nseqno = 1\nextent_size = 65536\npe_start = 2048\nlogical_volumes {\nroot {\nsegment1 {\n';
 const marker = addMarkerChecksum(`${renderMarkerLine('lolcats')}\n`);
 
-test.each([
+test.each<readonly [string, string, string, (text: string) => unknown]>([
   ['LVM metadata', group, 'stripe_count = 1 ', parseLvmRootOffset],
   ['LVM stripes', group, 'stripe_count = 1 stripes = ["a", 0 ', parseLvmRootOffset],
   ['a managed file with a checksum mismatch', `an edit\n${marker}`, '\n', findUserAppendedText],
@@ -28,6 +29,9 @@ test.each([
     'node {\nname: a\n',
     (text: string) => void canReloadCorosyncConf(text, text),
   ],
+  ...['password=', 'a:', '"', 'mysql ', 'echo ', '://a:', '<nvpair '].map(
+    (text) => [`the secrets in "${text}"`, 'password: a ', text, (log: string) => void redactSecrets(log)] as const,
+  ),
 ])('parses %s in linear time', (_, prefix, repeated, parse) => {
   const times = [8, 256].map((kibibytes) => {
     const text = prefix + repeated.repeat((kibibytes * 1024) / repeated.length);

@@ -1,8 +1,10 @@
 import { beforeEach, expect, test } from 'vitest';
 import { escapeXml, parseXml } from '../../src/formats/xml.ts';
 import { CommandFailedError } from '../../src/model/errors.ts';
-import { forgetSecrets, maskSecrets, registerOptionSecrets, registerScriptSecrets } from '../../src/model/secrets.ts';
+import { forgetSecrets, registerOptionSecrets, registerScriptSecrets } from '../../src/model/secrets.ts';
 import { quoteShellWord } from '../../src/util/quote.ts';
+import { redactSecrets, redactSecretsInError } from '../../src/model/redact.ts';
+import { inspect } from 'node:util';
 
 beforeEach(forgetSecrets);
 
@@ -20,7 +22,7 @@ test.for<[string, (text: string) => string]>([
 ])('a secret is masked when %s', ([, encode]) => {
   registerOptionSecrets('password', password);
 
-  expect(maskSecrets(`got ${encode(password)}.`)).toMatch(/^got \W*\(secret\)\W*\.$/);
+  expect(redactSecrets(`got ${encode(password)}.`)).toMatch(/^got \W*\(secret\)\W*\.$/);
 });
 
 test.for(['1', 'lab', 'true', 'secret', 'a"', 'abc123\\', '","event', '123456789012'])(
@@ -29,7 +31,7 @@ test.for(['1', 'lab', 'true', 'secret', 'a"', 'abc123\\', '","event', '123456789
     registerOptionSecrets('password', value);
     const data = { hint: 'lab ssh molly -- crm_mon -1', event: true, lab: 1, at: 123456789012 };
 
-    const line = maskSecrets(maskSecrets(`${JSON.stringify({ ...data, input: `password=${value}` })}\n`));
+    const line = redactSecrets(redactSecrets(`${JSON.stringify({ ...data, input: `password=${value}` })}\n`));
 
     expect(JSON.parse(line)).toEqual({ ...data, input: 'password=(secret)' });
   },
@@ -43,7 +45,7 @@ test.for([
 ])('a secret is found in the script %s', (script) => {
   registerScriptSecrets(script);
 
-  expect(maskSecrets('Zebra9 horse user=ada $DB_PASS')).toBe('(secret) user=ada $DB_PASS');
+  expect(redactSecrets('Zebra9 horse user=ada $DB_PASS')).toBe('(secret) user=ada $DB_PASS');
 });
 
 test('parsing a CIB registers its secrets, but keeps paths and resource IDs readable', () => {
@@ -58,7 +60,7 @@ test('parsing a CIB registers its secrets, but keeps paths and resource IDs read
 
   parseXml(`<cib><primitive id="redis1">${xml.join('')}</primitive></cib>`, 'cib', 'the CIB');
 
-  expect(maskSecrets('a&b>c1234 Zebra9 Horse7 /etc/db.pw redis1 secret=redis1')).toBe(
+  expect(redactSecrets('a&b>c1234 Zebra9 Horse7 /etc/db.pw redis1 secret=redis1')).toBe(
     '(secret) (secret) (secret) /etc/db.pw redis1 secret=(secret)',
   );
 });
@@ -74,5 +76,5 @@ test('an error contains no part of a secret, even if its command is truncated', 
     hint: password,
   });
 
-  expect(JSON.stringify([error, error.stack])).not.toContain('Zebra');
+  expect(inspect(redactSecretsInError(new Error(password, { cause: error })))).not.toContain('Zebra');
 });

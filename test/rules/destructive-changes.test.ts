@@ -32,7 +32,6 @@ test("only the listed source files modify the user's machine directly", () => {
         'cli/settings-prompt',
       ],
       'experiment/random-faults/random-faults',
-      'experiment/run/run-experiment',
       // These write only to lab's state directory.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
       ...['experiment/run/recording', 'experiment/programs/test-environment'],

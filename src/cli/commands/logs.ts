@@ -13,7 +13,6 @@ import {
 } from '../../experiment/observer/logs/logs.ts';
 import type { ReportLogEntry } from '../../experiment/history/log-entry.ts';
 import { prepareLogsDirectory, saveLogBundle } from '../../experiment/run/saved-logs.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import { createStdoutClosedSignal } from '../exit.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { readProgressLine } from '../progress-line.ts';
@@ -28,7 +27,7 @@ interface Options extends CommonCliOptions {
 export const command = createLabCliCommand(`
 Prints the last ${maxJournalLines} lines of each systemd journal, or of /var/log/messages on RHEL 5.
 Times are in UTC.
-Passwords from lab.yaml and the CIB are masked; others are redacted on a best-effort basis.
+Secrets are redacted.
 
 Examples:
   lab logs | grep -i fenc
@@ -55,7 +54,7 @@ Examples:
   );
 
 const formatJsonEntry = ({ at, from, text }: ReportLogEntry) =>
-  `${JSON.stringify({ at: new Date(at).toISOString(), from, text: redactSecrets(text) })}\n`;
+  `${JSON.stringify({ at: new Date(at).toISOString(), from, text })}\n`;
 
 async function printLogs(context: LabContext, names: readonly string[], options: Options): Promise<void> {
   const format = options.json ? formatJsonEntry : formatLogEntry;

@@ -1,6 +1,5 @@
 import { basename } from 'node:path/posix';
 import { diffLines } from 'diff';
-import wrapAnsi from 'wrap-ansi';
 import { isXmlText } from '../../formats/domain-definition.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { type CommandChange, file, type FileChange, decodeText } from '../../model/change.ts';
@@ -9,7 +8,7 @@ import { describeCommand } from '../../model/sh.ts';
 import { escapeControlCharacters, pluralize } from '../../util/text.ts';
 import { formatFileDiff } from '../../formats/change-output.ts';
 import { isAlwaysShown, isGeneratedEdit, type DisplayedChange } from './plan.ts';
-import { maskSecrets } from '../../model/secrets.ts';
+import { wrapText } from '../layout.ts';
 
 /** The width of the host column on the left. */
 export const hostColumnWidth = 13;
@@ -31,7 +30,7 @@ export interface PlanRow {
 
 /** Word-wraps `text` after `prefix`, with a hanging indent. */
 export function wrapWithPrefix(prefix: string, text: string, width = getContentWidth()): readonly string[] {
-  const lines = wrapAnsi(escapeControlCharacters(maskSecrets(text)), width - prefix.length, { hard: true }).split('\n');
+  const lines = wrapText(escapeControlCharacters(text), width - prefix.length, { hard: true }).split('\n');
   return lines.map((line, n) => (n === 0 ? prefix : ' '.repeat(prefix.length)) + line);
 }
 
@@ -131,7 +130,7 @@ function formatFileLines(change: FileChange): readonly string[] {
 /** Indents a line of a diff. In a terminal, a long line is folded, and each part repeats its `+` or `-`. */
 function foldDiffLine(line: string): readonly string[] {
   if (!process.stdout.isTTY) return [`  ${line}`];
-  const parts = wrapAnsi(line.slice(1), getContentWidth() - 3, { hard: true, trim: false }).split('\n');
+  const parts = wrapText(line.slice(1), getContentWidth() - 3, { hard: true, trim: false }).split('\n');
   return parts.map((part) => `  ${line.charAt(0)}${part}`);
 }
 
@@ -142,7 +141,7 @@ function formatDiffLines(change: FileChange): readonly string[] {
   const lines = diff.trimEnd().replace(/^--- .*\n\+\+\+ .*\n?/, '');
   return lines === ''
     ? [`  (content unchanged; new mode ${change.mode.toString(8)})`]
-    : escapeControlCharacters(maskSecrets(lines)).split('\n').flatMap(foldDiffLine);
+    : escapeControlCharacters(lines).split('\n').flatMap(foldDiffLine);
 }
 
 /** Formats the lines that a copy adds to its original, excluding comments. */

@@ -5,7 +5,6 @@ import { PlainRunView } from './plain-view.ts';
 import { formatRunFailures, RunTracker, buildRunSummary } from './summary.ts';
 import { TerminalRunView } from './terminal-view.ts';
 import { createStyler } from './format.ts';
-import { maskSecretsInData } from '../../model/secrets.ts';
 import { printMessage } from '../layout.ts';
 
 interface ReporterOptions {
@@ -60,8 +59,7 @@ export function createRunReporter(reporterOptions: ReporterOptions) {
   return {
     emit(event: EngineEvent): void {
       history.record(event);
-      // The terminal view truncates progress lines, after which the stream would not recognise a secret.
-      view.handleEvent(event.event === 'progress' ? maskSecretsInData(event) : event);
+      view.handleEvent(event);
     },
     /** Shows a message unrelated to any event. Other code must not write to the terminal during a run. */
     note(message: string): void {

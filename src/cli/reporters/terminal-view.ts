@@ -5,6 +5,7 @@ import { formatTiming } from '../timing.ts';
 import { type RunTracker, getStepOutcome } from './summary.ts';
 import { formatElapsed, toPlainText } from '../../util/text.ts';
 import { type OutlinedChapter, formatChapterHeading, type TextStyler, formatStepTitle } from './format.ts';
+import { redactSecrets } from '../../model/redact.ts';
 
 /** The icons of tasks whose chapter has finished, but which stay open to keep their place. */
 const earlyIcons = new WeakMap<object, string>();
@@ -147,7 +148,8 @@ export class TerminalRunView {
         const hasFailed = this.#listFailedSteps(chapter).length > 0;
         earlyIcons.set(task.task, hasFailed ? color.red(figures.cross) : color.green(figures.tick));
       }
-      const lines = [...note, ...this.#formatRunningSteps(chapter)].slice(0, freeRows);
+      // listr2 truncates the lines, after which the stream would not recognise a secret.
+      const lines = [...note, ...this.#formatRunningSteps(chapter)].slice(0, freeRows).map(redactSecrets);
       if (((task.output as string | undefined) ?? '') !== lines.join('\n')) task.output = lines.join('\n');
       freeRows -= lines.length;
       note = [];

@@ -16,7 +16,6 @@ import { agentScenarioGroupName } from '../history/scenario-names.ts';
 import type { MeasurementOptions } from '../run/measurement.ts';
 import { addOutcomeToReport } from '../run/report-verdicts.ts';
 import { isFailingVerdict } from '../report/data.ts';
-import { redactSecretsInData } from '../../util/redact-secrets.ts';
 
 /** Emitted when `lab check` starts on a service. */
 export interface ResourceCheckStartEvent {
@@ -164,10 +163,8 @@ export class CheckRun {
       ...(scenario === initialHealthScenarioName ? [] : ['--only', scenario]),
       ...(victim ? ['--on', victim] : []),
     ]);
-    // The histories have been redacted by their recorder.
-    const { histories, ...others } = observed;
     const rerun = this.options.localizeCommands(command);
-    const record = { from: Date.now(), to: Date.now(), ...redactSecretsInData(others), histories, rerun };
+    const record = { from: Date.now(), to: Date.now(), ...observed, rerun };
     const outcome = judgeScenario(record, this.shared.policy);
     this.shared.finished.push(outcome);
     if (this.workerName !== undefined) addCheckOutcome(this.runner, outcome);

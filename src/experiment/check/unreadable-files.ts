@@ -7,7 +7,7 @@ import type { FaultHistory } from '../history/fault-history.ts';
 import { listGuestsHoldingResource, getFaultPeriod } from '../history/samples.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
 import type { Violation } from '../history/violation.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
+import { truncateText } from '../../model/excerpt.ts';
 
 /*
  * A server that cannot read its zone, certificate or data still accepts connections. Without clients, only its log
@@ -56,7 +56,7 @@ export async function findUnreadableFiles(
       const readLogs = (name: string) => readServerLogs(hosts.host(name), server, 0);
       const line = findNewFileError(...(await Promise.all([readLogs(node), readLogs(victim)])));
       if (line === undefined) continue;
-      const quote = redactSecrets(line).slice(0, 300);
+      const quote = truncateText(line, 300);
       violations.push({
         type: 'risk',
         node,

@@ -1,5 +1,4 @@
 import { relative, resolve } from 'node:path';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
 import { runUserProgram } from '../programs/run-program.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
@@ -37,7 +36,7 @@ export function startUserClients(
     if (failure === undefined) return { answered: true, message: stdout.replace(/\n$/, '') };
     // The last line is often only advice, such as psql's "Is the server running on that host?".
     const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
-    return { answered: false, message: redactSecrets(error ?? failure) };
+    return { answered: false, message: error ?? failure };
   };
   const programs = { read: relative('', read), write: write && relative('', write) };
   return startClients({ sendRequest, log, programs, maxDowntimeMs: maxDowntime, signal });

@@ -2,7 +2,8 @@ import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { parseAgentActions, type AgentAction, type AgentActionLogEntry } from './actions.ts';
 import type { ReportLogEntry } from './log-entry.ts';
 import { findAgentErrorLines } from './error-lines.ts';
-import { sanitizeForDisplay, redactSecrets } from '../../util/redact-secrets.ts';
+import { elideMiddle } from '../../model/excerpt.ts';
+import { escapeControlCharacters } from '../../util/text.ts';
 
 /**
  * `running` means up but not in a cluster. `lost` means that the other nodes have lost contact and will fence it.
@@ -182,8 +183,8 @@ function attachAgentOutput(event: TimedClusterEvent, failed: readonly AgentActio
   const output = failed.find(
     (other) => other.guest === guest && other.resource === resource && endsAtEvent(other),
   )?.output;
-  const result = sanitizeForDisplay(failure.result);
-  return { ...event, failure: { ...failure, result, ...(output && { output: sanitizeForDisplay(output) }) } };
+  const result = escapeControlCharacters(failure.result);
+  return { ...event, failure: { ...failure, result, ...(output && { output: escapeControlCharacters(output) }) } };
 }
 
 /** The maximum number of characters that a verdict quotes from one line. */
@@ -202,10 +203,6 @@ export function describeClusterEvent({ guest, resource, state, failure }: Cluste
 
 /** Returns the suffix `; the agent printed "…"` for a failure message, or '' if there is no relevant output. */
 export function describeAgentOutput(output: string, result?: string): string {
-  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(redactSecrets(line))}"`);
+  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(line, maxQuoteLength)}"`);
   return quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
 }
-
-/** Shortens a line in the middle, as programs put the reason last. Redact it first: half a secret is not recognised. */
-const elideMiddle = (line: string) =>
-  line.length > maxQuoteLength ? `${line.slice(0, maxQuoteLength / 2 - 1)}…${line.slice(-maxQuoteLength / 2)}` : line;

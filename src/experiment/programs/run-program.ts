@@ -15,6 +15,7 @@ import {
 import { invalidInput } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { formatElapsed } from '../../util/text.ts';
+import { registerFileSecrets } from '../../config/lab-secrets.ts';
 
 interface ProgramResult {
   /** How the program failed, such as `exit code 1`. Undefined if it exited with 0. */
@@ -115,12 +116,16 @@ export function isExecutable(path: string): boolean {
   }
 }
 
-/** @throws InvalidInputError if lab cannot run this file */
+/**
+ * Checks a test or client. Any secrets in it are redacted from now on.
+ * @throws InvalidInputError if lab cannot run this file
+ */
 export function assertRunnableProgram(path: string): void {
   if (!existsSync(path)) throw invalidInput(path, 'no such file', 'specify the path to an executable');
   if (statSync(path).isDirectory()) throw invalidInput(path, 'is a directory', 'specify the executables inside it');
   if (!isExecutable(path)) throw invalidInput(path, 'is not executable', `chmod +x ${quoteShellWord(path)}`);
   assertUnixText(path);
+  registerFileSecrets(path);
   const interpreter = parseShebangInterpreter(readFirstLine(path));
   // `lab` is always on a test's PATH.
   if (interpreter === undefined || interpreter === 'lab') return;

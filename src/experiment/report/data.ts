@@ -5,9 +5,10 @@ import type { ReportLogEntry } from '../history/log-entry.ts';
 import { buildInitialEvents, parseClusterEvents, type JournalParsers } from '../history/events.ts';
 import { type TimelineLane, buildTimelineLanes } from './lanes.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
-import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
 import type { TimedRequest } from '../history/requests.ts';
 import type { TimeSpan } from '../../util/time-span.ts';
+import { escapeControlCharacters } from '../../util/text.ts';
+import { elideMiddle } from '../../model/excerpt.ts';
 
 /** A line of output and its arrival time, in epoch milliseconds. */
 export interface TestOutputLine {
@@ -66,7 +67,7 @@ export interface ReportData {
   readonly seed?: number;
   /** The versions of lab and the guest software. */
   readonly versions: readonly string[];
-  /** The contents of lab.yaml. Empty if the lab has no such file. */
+  /** The settings in lab.yaml. Empty if the lab has no such file. */
   readonly labFile: string;
   readonly guests: readonly string[];
   /** Fence devices are included only if they failed, since they would otherwise crowd out the user's resources. */
@@ -125,7 +126,7 @@ export function buildReportData(
   const toReportEntry = (entry: ReportLogEntry): ReportLogEntry => ({
     ...entry,
     at: toRelativeMs(entry.at),
-    text: sanitizeForDisplay(entry.text),
+    text: escapeControlCharacters(entry.text),
   });
   const printed = output.map(({ at, text, isRepair }) => ({ at, from: 'test', text, isAside: isRepair }));
   const activity = markHousekeepingEntries(sortByTime([...calls, ...printed]), guests);
@@ -146,10 +147,10 @@ export function buildReportData(
   const allActions = sortByTime([...actions, ...parseAgentActions(sortByTime(journals), reader.parseAction)]);
   return {
     ...outcome,
-    notes: notes?.map(sanitizeForDisplay),
+    notes: notes?.map(escapeControlCharacters),
     ...recorded,
     command,
-    wrong: failures.map(sanitizeForDisplay),
+    wrong: failures.map(escapeControlCharacters),
     ms,
     began: new Date(began).toISOString(),
     lanes: buildTimelineLanes(guests, events, ms).filter((lane) => !isFenceDevice(lane.resource) || hasFailed(lane)),
@@ -158,7 +159,7 @@ export function buildReportData(
       .map((action) => ({ ...sanitizeAction(action), at: toRelativeMs(action.at) })),
     judged: judged.map((scenario) => ({
       ...shiftVerdict(scenario, -began),
-      message: sanitizeForDisplay(scenario.message),
+      message: escapeControlCharacters(scenario.message),
     })),
     did: activity.map(toReportEntry),
     log,
@@ -172,11 +173,8 @@ const maxOutputLength = 4000;
 
 function sanitizeAction(action: AgentAction): AgentAction {
   const { ms, isFailure } = action;
-  const result = action.result && sanitizeForDisplay(action.result);
-  const fullOutput = sanitizeForDisplay(action.output).trim();
-  const half = maxOutputLength / 2;
-  const output =
-    fullOutput.length > maxOutputLength ? `${fullOutput.slice(0, half)}\n…\n${fullOutput.slice(-half)}` : fullOutput;
+  const result = action.result && escapeControlCharacters(action.result);
+  const output = elideMiddle(escapeControlCharacters(action.output).trim(), maxOutputLength, '\n…\n');
   const telling = isFailure ? findAgentErrorLines(output, result) : undefined;
   return { ...action, ms: ms && Math.round(ms), result, output, telling };
 }

@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { maskSecrets } from '../../model/secrets.ts';
+import { redactSecrets, redactSecretsInData } from '../../model/redact.ts';
 
 /*
  * Tracks the files that lab writes into the user's project. Each report directory has a manifest of the entries
@@ -58,18 +58,24 @@ export function createTrackedDirectory(path: string): void {
   addToManifest(path);
 }
 
-/**
- * Writes a file and adds it to the manifest. The write is atomic because a browser or another test may be reading
- * the file. Secrets are masked.
- */
-export function writeTrackedFile(path: string, text: string): void {
+/** The write is atomic because a browser or another test may be reading the file. */
+function replaceTrackedFile(path: string, text: string): void {
   const tempPath = `${path}.${process.pid}.new`;
   rmSync(tempPath, { force: true });
-  // Pages are rendered from masked data, because masking the markup could break their script.
-  writeFileSync(tempPath, path.endsWith('.html') ? text : maskSecrets(text), { flag: 'wx' });
+  writeFileSync(tempPath, text, { flag: 'wx' });
   addToManifest(path);
   renameSync(tempPath, path);
 }
+
+/** Writes a text or JSON file, with secrets redacted, and adds it to the manifest. */
+export const writeTrackedFile = (path: string, text: string): void => replaceTrackedFile(path, redactSecrets(text));
+
+/** Like `writeTrackedFile`, but redacts the data before it is rendered, because redaction could break the markup. */
+export const writeTrackedPage = <T>(path: string, data: T, render: (data: T) => string): void =>
+  replaceTrackedFile(path, render(redactSecretsInData(data)));
+
+/** Appends whole lines, with secrets redacted, to a file that `writeTrackedFile` has created. */
+export const appendToTrackedFile = (path: string, lines: string): void => appendFileSync(path, redactSecrets(lines));
 
 /** Removes the entries in a directory's manifest, and the directory itself if nothing else is left. */
 export function removeTrackedFiles(directory: string): void {

@@ -3,7 +3,6 @@ import { escapeControlCharacters, formatElapsed } from '../../util/text.ts';
 import script from './browser/main.ts?bundle';
 import template from './browser/page.html?text';
 import type { ReportData } from './data.ts';
-import { maskSecretsInData } from '../../model/secrets.ts';
 
 export const escapeHtml = (text: string) =>
   escapeControlCharacters(text).replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
@@ -22,11 +21,10 @@ export function formatReportHeadline({ name, passed, isLive, wrong, ms }: Summar
 }
 
 /**
- * Renders a report as a self-contained HTML file. Text in `report` may come from untrusted guests, so the content
+ * Renders a report as a self-contained HTML file. Text in `data` may come from untrusted guests, so the content
  * security policy allows only the script with the matching digest and blocks all external resources.
  */
-export function renderReportPage(report: ReportData): string {
-  const data = maskSecretsInData(report);
+export function renderReportPage(data: ReportData): string {
   const { wrong, judged, command, began, seed, versions, labFile } = data;
   const facts = [new Date(began).toUTCString(), ...(seed === undefined ? [] : [`seed ${seed}`]), ...versions]
     .map(escapeHtml)

@@ -35,7 +35,6 @@ import { getObserverTimeoutScale } from '../observer/dedicated-shell.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { RequestSource } from '../clients/request-source.ts';
 import { collectRequests } from './measurement.ts';
-import { redactSecretsInData } from '../../util/redact-secrets.ts';
 
 /** The long interval applies while the cluster is idle. */
 const sampleIntervalMs = { short: 300, long: 750 };
@@ -53,10 +52,7 @@ const minStartPollMs = 150;
 
 type Logs = Pick<ExperimentRunner, 'events' | 'logRepair'>;
 
-/**
- * Records the history of a fault. After each action, samples the cluster until it settles or is stuck. Secrets are
- * redacted here, as text enters the history, so neither the observer nor the wording has to.
- */
+/** Records the history of a fault. After each action, samples the cluster until it settles or is stuck. */
 export class HistoryRecorder {
   #history: FaultHistory;
   readonly #tested: ClusterUnderTest;
@@ -172,7 +168,7 @@ export class HistoryRecorder {
 
   /** Records the rule for a fault, or why the fault could not be injected. */
   recordFault(fields: Pick<FaultHistory, 'rule' | 'injectionError'>): void {
-    this.#history = { ...this.#history, ...redactSecretsInData(fields) };
+    this.#history = { ...this.#history, ...fields };
   }
 
   /**
@@ -255,7 +251,7 @@ export class HistoryRecorder {
       ),
     };
     const period = { ...action, limits, samples: this.#splitBrainSamples.splice(0), failures: [] };
-    this.#history = { ...this.#history, periods: [...this.#history.periods, redactSecretsInData(period)] };
+    this.#history = { ...this.#history, periods: [...this.#history.periods, period] };
     const what =
       action.message === ''
         ? 'waiting for the cluster to become healthy'
@@ -306,7 +302,7 @@ export class HistoryRecorder {
 
   /** Sets fields of the current period. Samples are appended. */
   #updateLastPeriod(fields: Partial<ObservationPeriod>): void {
-    const { samples = [], ...others } = redactSecretsInData(fields);
+    const { samples = [], ...others } = fields;
     const period = { ...this.#lastPeriod, ...others, samples: [...this.#lastPeriod.samples, ...samples] };
     this.#history = { ...this.#history, periods: this.#history.periods.with(-1, period) };
   }

@@ -20,10 +20,9 @@ import {
 } from '../history/events.ts';
 import { appendWorkerTimelines } from '../report/worker-timelines.ts';
 import { renderReportPage } from '../report/page.ts';
-import { writeTrackedFile } from '../report/manifest.ts';
+import { writeTrackedFile, writeTrackedPage } from '../report/manifest.ts';
 import { createReportDirectory, writeReportIndex } from '../report/reports.ts';
 import { version } from '../../util/version.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import { HealthFollower } from '../observer/logs/health-follower.ts';
 import { LogFollower } from '../observer/logs/log-follower.ts';
 import { buildJournalArgv } from '../observer/logs/journal-command.ts';
@@ -31,6 +30,7 @@ import versionsScript from './versions.sh';
 import { savedCibArgv, collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { registerCibSecrets } from '../../formats/xml.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
+import { renderSharedLabFile } from '../report/lab-file.ts';
 
 /** An active recording, which follows a lab's logs and writes them to a report. */
 export interface Recording {
@@ -85,8 +85,8 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const healthFollowers = followHealth(context);
   const journals = () =>
     [...logFollowers, ...healthFollowers].flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
-  const hasLabFile = session.chosen.file !== undefined;
-  const fixed = { name, guests, versions, initialView, began, labFile: hasLabFile ? redactSecrets(lab.source) : '' };
+  const labFile = session.chosen.file === undefined ? '' : renderSharedLabFile(lab.source);
+  const fixed = { name, guests, versions, initialView, began, labFile };
 
   function writeReport(outcome: ExperimentReportInput, ms = Date.now() - began, timelines?: ReportData[]): void {
     const recorded = { ...fixed, ms, calls: readCallLog(callLogPath), journals: journals() };
@@ -109,7 +109,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
     const [files] = await Promise.all([reading, ...logFollowers.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of logFollowers)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
-    for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), redactSecrets(text));
+    for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), text);
     writeReport(outcome, ms, timelines);
   }
 
@@ -173,7 +173,7 @@ async function readVersions(context: LabContext): Promise<readonly string[]> {
 }
 
 function writeReportPage(directory: string, data: ReportData): void {
-  writeTrackedFile(join(directory, 'report.html'), renderReportPage(data));
+  writeTrackedPage(join(directory, 'report.html'), data, renderReportPage);
   writeTrackedFile(join(directory, 'data.json'), JSON.stringify(data));
 }
 

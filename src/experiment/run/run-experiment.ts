@@ -1,4 +1,3 @@
-import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertNotInterrupted } from '../../context/session.ts';
 import { InterruptedError, LabError } from '../../model/errors.ts';
@@ -10,7 +9,7 @@ import { AnomalyError, type Experiment, type ExperimentRunner, type ExperimentRe
 import type { Recording } from './recording.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import { describeClusterEvent } from '../history/events.ts';
-import { writeTrackedFile } from '../report/manifest.ts';
+import { writeTrackedFile, appendToTrackedFile } from '../report/manifest.ts';
 
 /** The cluster on which an experiment runs. */
 export interface Testbed extends Pick<ExperimentRunner, 'startCpuPressureMeter' | 'environment'> {
@@ -95,7 +94,7 @@ function describeScenarioError(error: unknown): string {
 function createJepsenLog(directory: string, number: number): (line: JepsenHistoryLine) => void {
   const path = join(directory, number === 1 ? 'history.jsonl' : `history-${number}.jsonl`);
   writeTrackedFile(path, '');
-  return (line) => appendFileSync(path, `${JSON.stringify(line)}\n`);
+  return (line) => appendToTrackedFile(path, `${JSON.stringify(line)}\n`);
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {

@@ -12,10 +12,10 @@ import {
 } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
 import { version } from '../../util/version.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import { collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { createReportManifest, hasReportManifest, writeTrackedFile } from '../report/manifest.ts';
 import { createReportDirectory } from '../report/reports.ts';
+import { renderSharedLabFile } from '../report/lab-file.ts';
 
 /* Saves everything needed for a bug report to one directory. */
 
@@ -38,7 +38,7 @@ export function prepareLogsDirectory(directory: string): void {
 }
 
 /**
- * Writes lab.yaml, version information and logs to a directory, with secrets redacted.
+ * Writes lab.yaml, version information and logs to a directory.
  * @param names - the hosts and guests to include; defaults to all
  */
 export async function saveLogBundle(
@@ -49,10 +49,10 @@ export async function saveLogBundle(
   const { session, lab, hosts, sandbox } = context;
   const files = await awaitWithProgress(session, () => 'saving logs', collectDiagnosticFiles(context, names));
   // If the copy were named lab.yaml, commands run in this directory would mistake it for a lab.
-  files.set('lab-yaml.txt', lab.source);
+  files.set('lab-yaml.txt', renderSharedLabFile(lab.source));
   files.set('versions.txt', `lab ${version}\nNode ${process.version}\nLinux ${release()}\n${lab.hypervisor}\n`);
   const write = (name: string, text: string) => {
-    if (text !== '') writeTrackedFile(join(directory, name), redactSecrets(text));
+    if (text !== '') writeTrackedFile(join(directory, name), text);
   };
   for (const [name, text] of files) write(name, text);
   if (!sandbox) return;
@@ -76,7 +76,7 @@ export async function saveLogsOnStartFailure<T>(session: Session, work: Promise<
 async function reportFailure(context: LabContext, error: Error): Promise<void> {
   if (context.isSimulated) return;
   const directory = createReportDirectory('lab-up');
-  writeTrackedFile(join(directory, 'failure.txt'), redactSecrets(`${formatErrorWithCauses(error)}\n`));
+  writeTrackedFile(join(directory, 'failure.txt'), `${formatErrorWithCauses(error)}\n`);
   await saveLogBundle(context, directory);
   emitNotice(context.session, `logs saved to ${directory}`);
 }

@@ -1,5 +1,6 @@
 import type { TimedRequest } from '../history/requests.ts';
 import { stripNumbers } from '../../util/text.ts';
+import { truncateText } from '../../model/excerpt.ts';
 
 /** How many failures `findTypicalError` considers. Earlier ones may be due to the failover itself. */
 const recentFailures = 20;
@@ -19,5 +20,5 @@ export function findTypicalError(requests: readonly TimedRequest[], until = Infi
     .slice(-recentFailures);
   const count = (error: string) => errors.filter((other) => stripNumbers(other) === stripNumbers(error)).length;
   const error = errors.toSorted((a, b) => count(a) - count(b)).at(-1);
-  return error?.replace(/\s+/g, ' ').slice(0, maxErrorLength);
+  return error && truncateText(error.replace(/\s+/g, ' '), maxErrorLength);
 }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { renderCheckJunit } from '../../../src/experiment/check/check-junit.ts';
 import { findElement, getChildElements, parseXml } from '../../../src/formats/xml.ts';
 import { buildRecord, buildViolation, listResults } from '../verdict/records.ts';
+import { renderJunitXml } from '../../../src/experiment/report/junit.ts';
 
 function parseJunit(xml: string) {
   const suite = parseXml(xml, 'testsuite', 'junit.xml');
@@ -36,6 +37,16 @@ test('maps each verdict and coverage gap to its JUnit element', () => {
 
 test('an aborted run is an error', () => {
   expect(parseJunit(renderCheckJunit([], [], 'no space')).cases).toEqual([['lab check', 'error']]);
+});
+
+test.for(['\uFFFE', '\uFFFF', '\uD800', '\0', '\r'])('%j, which XML forbids or changes, is escaped', (character) => {
+  const text = `a${character}b`;
+  const fields = { name: text, failure: text, failureDetails: text, error: text, skipped: text, output: text };
+
+  const xml = renderJunitXml('lab test', [{ ...fields, properties: { stream: text } }]);
+
+  expect(parseXml(xml, 'testsuite', 'junit.xml').attributes.failures).toBe('1');
+  expect(xml.match(/a\\u[\da-f]{4}b/g)).toHaveLength(7);
 });
 
 test('guest output neither breaks the XML nor leaks secrets', () => {

@@ -7,7 +7,6 @@ import {
 } from '../../../src/experiment/report/data.ts';
 import { parseClusterEvents, describeClusterEvent } from '../../../src/experiment/history/events.ts';
 import type { TimelineLane } from '../../../src/experiment/report/lanes.ts';
-import { redactSecrets } from '../../../src/util/redact-secrets.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';
 import { parsePacemakerActionLine } from '../../../src/experiment/clusters/pacemaker/actions.ts';
 
@@ -179,17 +178,6 @@ test('the timeline has one line per entry, with milliseconds, and indents contin
   );
 });
 
-test.each([
-  ['fence_ipmilan --password=geheim -a 10.0.0.1', 'fence_ipmilan --password=(secret) -a 10.0.0.1'],
-  ["curl http://ada:geheim@proxy/ -H 'x'", "curl http://ada:(secret)@proxy/ -H 'x'"],
-  ['<nvpair id="a" name="passwd" value="geheim"/>', '<nvpair id="a" name="passwd" value="(secret)"/>'],
-  ['passwd="ganz geheim" login="ada"', 'passwd="(secret)" login="ada"'],
-  ['Token has not been received in 2251 ms', 'Token has not been received in 2251 ms'],
-  ['cluster: {token: 5000}', 'cluster: {token: 5000}'],
-])('a report redacts passwords: %s', (text, redacted) => {
-  expect(redactSecrets(text)).toBe(redacted);
-});
-
 test('a fence device appears only if it failed, regardless of its name', () => {
   const runs = new Map(['ipmi', 'pdu', 'fence-posts'].map((id) => [id, ['molly']]));
   const initialView = { ...allOnline, fenceDevices: ['ipmi', 'pdu'], runs };
@@ -230,14 +218,13 @@ test('after a snapshot restore, all guests boot and nothing is shown as fenced o
   expect(actions.filter(({ isFailure }) => isFailure)).toEqual([]);
 });
 
-test('verdicts and actions use test-relative times and have secrets redacted', () => {
-  const text = 'cannot log in with password=geheim';
+test('verdicts and actions use test-relative times', () => {
+  const text = 'cannot log in';
   const action = { at: 1_002_000, ms: 5, guest: 'molly', resource: 'db', action: 'start', code: 1, isFailure: true };
   const judged = [{ from: 1_001_000, to: 1_003_000, verdict: 'failed', message: text } as const];
   const input = { ...reportInput, failures: [text], judged, actions: [{ ...action, output: text }] };
   const data = buildReportData(input, { ...recording, journals: [] }, {});
   expect(data).toMatchObject({ judged: [{ from: 1000, to: 3000 }], actions: [{ at: 2000 }] });
-  expect(JSON.stringify(data)).not.toContain('geheim');
 });
 
 test('lab’s progress messages are de-emphasised, but test output and failures are not', () => {

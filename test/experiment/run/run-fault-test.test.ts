@@ -12,8 +12,6 @@ import { createTempDirectory } from '../../cli/process.ts';
 import { readOperation, writeOperation } from '../client-operations.ts';
 import { buildClusterSample, type ScriptedState } from '../verdict/scripted-history.ts';
 import type { RequestSource } from '../../../src/experiment/clients/request-source.ts';
-import { LabError } from '../../../src/model/errors.ts';
-import { HistoryRecorder } from '../../../src/experiment/run/history-recorder.ts';
 
 /** Fakes a cluster that has no resources and is always healthy. */
 function fakeHealthyCluster(): ClusterUnderTest {
@@ -100,29 +98,6 @@ test('a fault that has no effect is an error, not a pass', async () => {
 
 test('a fault that has no effect does not hide lost writes', async () => {
   expect((await recordFault({}, {}, { noEffect: 'a is still online' })).types).toContain('lost-writes');
-});
-
-test('no text enters a history with a password in it', async () => {
-  const leak = (source: string) => `${source}: + PGPASSWORD=Zq81example false`;
-  onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(faults, 'clearAllFaults').mockRejectedValue(new LabError(leak('repair')));
-  vi.spyOn(evidence, 'collectViolationEvidence').mockResolvedValue({
-    data: [{ type: 'cluster', detail: leak('evidence') }],
-  });
-  const cluster = fakeHealthyCluster();
-  cluster.observer.sample = () => Promise.resolve(buildClusterSample(['--', { failed: [leak('sample')] }]));
-  const recorder = new HistoryRecorder(cluster);
-
-  await recorder.waitUntilHealthy();
-  recorder.recordFault({ injectionError: leak('injection') });
-  await recorder.clearFaults();
-  await recorder.collectEvidence();
-
-  const sources = [...JSON.stringify(recorder.history).matchAll(/(\w+): \+ PGPASSWORD=\(secret\)/g)].map(
-    ([, name]) => name,
-  );
-  expect(new Set(sources)).toEqual(new Set(['sample', 'injection', 'repair', 'evidence']));
-  expect(JSON.stringify(recorder.history)).not.toContain('Zq81example');
 });
 
 test('a fault that the cluster does not notice is recorded as a violation', async () => {

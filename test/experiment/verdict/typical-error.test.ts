@@ -17,7 +17,7 @@ describe('the typical error', () => {
     ['is never empty', ['refused', '', ''], 'refused'],
     ['is unknown if the clients printed none', [''], undefined],
     ['fits on one line', ['ERROR:\n  read-only'], 'ERROR: read-only'],
-    ['is cut off after 300 characters', ['x'.repeat(301)], 'x'.repeat(300)],
+    ['is cut off after 300 characters', ['x'.repeat(301)], `${'x'.repeat(300)}…`],
   ])('%s', ([, errors, typical]) => {
     expect(findTypicalError(buildFailures(...errors))).toBe(typical);
   });

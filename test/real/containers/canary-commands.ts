@@ -51,7 +51,10 @@ export const canaryCalls: Readonly<Record<string, CanaryCall>> = {
   'fault replay': { args: "'standby molly'" },
   // This seed picks a quick fault.
   'fault random': { args: '--faults 1 --seed 6 --no-shrink' },
-  check: { args: '--only standby --yes --junit out/check-MODE.xml', codes: [0, 1] },
+  check: {
+    args: '--only standby --yes --write ./write.sh --read ./read.sh --max-downtime 1s --junit out/check-MODE.xml',
+    codes: [1],
+  },
   test: { args: './fails.sh --yes --keep --junit out/test-MODE.xml', codes: [1] },
   down: {},
   'sandbox down': {},

@@ -10,11 +10,15 @@ import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { quoteArgv } from '../../../src/util/quote.ts';
 import { createProject } from '../project.ts';
 import { type CanaryCall, canaryCalls, listCliCommands } from './canary-commands.ts';
+import { plantSecret, secretCommands, secretSettings } from '../../model/sample-secrets.ts';
 
-/* Plants a canary in every secret field, runs every command in every output mode, and searches for the canaries. */
+/*
+ * Plants a canary in every place where a user can write a secret, runs every command in every output mode, and
+ * searches for the canaries.
+ */
 
 const project = createProject();
-const env = { ...process.env, XDG_STATE_HOME: project.path('state'), NODE_EXTRA_CA_CERTS: '' };
+const env = { ...process.env, XDG_STATE_HOME: project.path('state'), NODE_EXTRA_CA_CERTS: '', SHOP_TOKEN: 'Zebra9env' };
 afterAll(() => project.lab('destroy', '--yes'));
 
 /** Both ends are recognisable, so a canary is found even if it is escaped or truncated. */
@@ -26,7 +30,34 @@ const findLeaks = (text: string) =>
     .map((line) => /.{0,80}Zebra9.{0,80}/.exec(line)?.[0]);
 
 const fenceSecrets = ['password', 'passwd', 'snmp_priv_passwd', 'community', 'api_key', 'token'];
-const resourceSecrets = { db_pass: createCanary('db'), url: 'db://ada:Zebra9url@db/', conninfo: 'password=Zebra9conn' };
+const resourceSecrets = {
+  db_pass: createCanary('db'),
+  url: 'db://ada:Zebra9url@db/',
+  conninfo: 'password=Zebra9conn',
+  options: '--requirepass Zebra9redis --auth-token Zebra9option',
+  erlang_cookie: 'Zebra9cookie',
+  unheard_of: 'Zebra9QXWV7ZKLMP3RTYUB',
+};
+
+const plantAll = (layouts: readonly string[], place: string) =>
+  layouts.map((layout, n) => plantSecret(layout, `Zebra9${place}${n}x`)).join('\n');
+
+/** Returns shell code that has a secret in every layout, and prints each without anything that marks it. */
+const leakCommands = (place: string) => `if false; then
+${plantAll(secretCommands, place)}
+fi
+for n in $(seq 0 ${secretCommands.length - 1}); do echo "${place} got Ze""bra9${place}$n""x"; done`;
+
+/** Logs its secrets, and records the arguments of the guest's processes. */
+const leakInGuest = (place: string) =>
+  `{ ${leakCommands(place)}; } | logger --stderr; cat /proc/[0-9]*/cmdline >> /root/arguments; true`;
+
+/** Every third write fails. The secrets that it prints are not in its text, so only their layout marks them. */
+const writeClient = `#!/bin/sh
+[ $(($1 % 3)) != 0 ] || { printf 'error: \\357\\277\\276 password=Ze''bra9failed\\n' >&2; exit 1; }
+echo "$1" >> numbers
+echo "db://ada:Ze""bra9instance@db/"
+`;
 
 /** Records its arguments, and prints and logs its secrets without their names, so that no pattern can find them. */
 const fenceAgent = `#!/bin/sh
@@ -54,9 +85,23 @@ function writeProject(): void {
     'lab.yaml',
     `name: canary
 hypervisor: container
-guests: [molly, frederick]
+guests:
+  molly: { setup: { run: [${JSON.stringify(leakInGuest('guest'))}] } }
+  frederick: {}
 disks: {}
-cluster: { resources: db.xml }
+# root logs in with Zebra9comment
+setup:
+  files:
+    - { from: db.conf, to: /etc/db.conf }
+    - { from: db.key, to: /etc/db.key }
+  run:
+    - ${JSON.stringify(leakInGuest('setup'))}
+    - grep -ho 'Ze[b]ra9[[:alnum:]]*' /etc/db.conf /etc/db.key | logger # Zebra9comment
+cluster:
+  resources: db.xml
+  bootstrap:
+    - |
+      ${leakInGuest('bootstrap').replaceAll('\n', '\n      ')}
 fencing: { device: ipmi, agent: ./fence_canary, options: ${options} }
 `,
   );
@@ -69,7 +114,13 @@ fencing: { device: ipmi, agent: ./fence_canary, options: ${options} }
   );
   project.write('fence_canary', fenceAgent, 0o755);
   project.write('secrets.txt', `test got ${resourceSecrets.db_pass} Zebra9url Zebra9conn\n`);
-  project.write('fails.sh', '#!/bin/sh\ncat secrets.txt\nexit 1\n', 0o755);
+  project.write('db.conf', plantAll(secretSettings, 'file'));
+  project.write('db.key', 'Zebra9private\n', 0o600);
+  const test = `cat secrets.txt\n${leakCommands('test')}\necho "$SHOP_TOKEN"\nlab ssh molly -- true mysql -pZe''bra9call`;
+  project.write('fails.sh', `#!/bin/sh\n${test}\nexit 1\n`, 0o755);
+  project.write('write.sh', writeClient, 0o755);
+  project.write('read.sh', '#!/bin/sh\ncat numbers\n', 0o755);
+  project.write('numbers', '');
   project.write('domain.cfg', 'name = "a"\n');
   project.write('log-spawns.cjs', spawnLogger);
   project.write('out/argv.log', '');
@@ -153,6 +204,16 @@ async function checkRunningLab(): Promise<void> {
   expect.soft(JSON.stringify(events)).toContain('agent got (secret)');
   expect.soft(findLeaks(JSON.stringify(events))).toEqual([]);
 
+  const labYaml = readFileSync(project.path('lab.yaml'), 'utf8');
+  const failing = JSON.stringify(`${leakCommands('failed')} >&2; exit 1`);
+  project.write(
+    'lab.yaml',
+    labYaml.replace('cluster:\n', () => `    - ${failing}\ncluster:\n`),
+  );
+  expect.soft(await expectNoLeak('terminal', ['up'], { codes: [1] })).toContain('failed got (secret)');
+  project.write('lab.yaml', labYaml);
+  await expectNoLeak('plain', ['up']);
+
   await expectNoLeak('plain', ['fence-test', '--real', 'frederick', '--direct', '--off', '--yes']);
   await expectNoLeak('plain', ['logs', '--output', 'out/logs']);
   expect
@@ -181,6 +242,8 @@ test('no secret appears in any output, report, journal, library event or argv', 
   const expected = [
     'report.html',
     'recording.json',
+    'history.jsonl',
+    'failure.txt',
     'check-json.xml',
     'molly-cib.xml',
     'lab-yaml.txt',
@@ -189,6 +252,9 @@ test('no secret appears in any output, report, journal, library event or argv', 
   expect([...searched]).toEqual(expect.arrayContaining(expected));
   const read = (name: string) => readFileSync(project.path(`out/${name}`), 'utf8');
   expect(read('test-plain.xml')).toContain('test got (secret) (secret) (secret)');
+  expect(read('check-json.xml')).toContain('\\ufffe password=(secret)');
+  for (const place of ['setup', 'guest', 'bootstrap'])
+    expect(read('logs/journal.log')).toContain(`${place} got (secret)`);
   expect(read('argv.log')).toContain('nsenter');
   // Commands reach their host through a shell's stdin. None of them had an argument that needed masking.
   expect(read('debug.log')).toContain('fence_canary');

@@ -6,6 +6,7 @@ import { InterruptedError, LabError } from '../../../model/errors.ts';
 import type { CommandResult, HostReader } from '../../../model/host.ts';
 import { toPlainText } from '../../../util/text.ts';
 import type { ServiceNodeHealth } from '../view.ts';
+import { truncateText } from '../../../model/excerpt.ts';
 
 type Nodes = readonly Pick<Guest, 'name' | 'address'>[];
 
@@ -94,7 +95,7 @@ export function parseHealthResult(
   if (leader === undefined) {
     const names = nodes.map(({ name }) => name).join(', ');
     return unclear(
-      `printed ${JSON.stringify(output.slice(0, 60))}; it must print the leader's name (one of ${names}) or nothing`,
+      `printed ${JSON.stringify(truncateText(output, 60))}; it must print the leader's name (one of ${names}) or nothing`,
     );
   }
   return {
@@ -105,8 +106,4 @@ export function parseHealthResult(
   };
 }
 
-const firstLine = (text: string) =>
-  toPlainText(text)
-    .trim()
-    .replace(/\n[^]*/, '')
-    .slice(0, 200);
+const firstLine = (text: string) => truncateText(toPlainText(text).trim().split('\n', 1).join(), 200);

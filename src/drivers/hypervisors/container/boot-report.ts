@@ -6,7 +6,6 @@ import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { getContainerCgroupPath, getContainerUnitName } from './programs.ts';
 import { cgroupsV1Path } from './limits.ts';
-import { redactSecrets } from '../../../util/redact-secrets.ts';
 
 /** Reads a property of the unit that runs a container. */
 const readUnitProperty = async (host: HostReader, { name }: Guest, property: string) =>
@@ -84,7 +83,7 @@ export async function readContainerBootReport(host: HostReader, guest: Guest): P
   const lastLogLine = status.match(/(?<= (?!systemd\[)\S+\[\d+\]: )\S.*/g)?.slice(-1) ?? [];
   const details = [
     ...(failed ? [`failed units: ${failed.join(', ')}`] : []),
-    ...lastLogLine.map(redactSecrets),
+    ...lastLogLine,
     ...(starting ? [`units still starting: ${starting.join(', ')}`] : []),
   ];
   return {

@@ -23,8 +23,8 @@ import {
   readPacemakerState,
   isPacemakerIdle,
 } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
-import { maskSecrets } from '../../../model/secrets.ts';
 import type { ResourceActivity, ReportedClusterState } from '../../history/cluster-state.ts';
+import { truncateText } from '../../../model/excerpt.ts';
 
 /*
  * Reads a guest's actual state for the observer: units from systemd, IP addresses from the kernel, and everything
@@ -94,7 +94,7 @@ function parseProbeResult(
   // timeout(1) exits with 127 if the agent is not installed on the guest.
   if (inactiveCodes.includes(code) || (code === 127 && /^timeout: /.test(stdout))) return { is: 'stopped' };
   const result = code === 124 || code === 137 ? 'timed out' : `returned ${code}`;
-  const lastLine = maskSecrets(toPlainText(stdout)).split('\n').at(-1)?.slice(0, 200);
+  const lastLine = truncateText(toPlainText(stdout).split('\n').at(-1) ?? '', 200);
   return { is: 'unknown', why: `the probe of ${id} ${result}${lastLine ? `: ${lastLine}` : ''}` };
 }
 

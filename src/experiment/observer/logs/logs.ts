@@ -8,7 +8,6 @@ import { flatMapAsync } from '../../../util/async-arrays.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv, HostName } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import { sanitizeForDisplay } from '../../../util/redact-secrets.ts';
 import type { ReportLogEntry } from '../../history/log-entry.ts';
 import { getClusterTestAdapter } from '../../clusters/index.ts';
 import { LogFollower } from './log-follower.ts';
@@ -17,6 +16,7 @@ import { buildJournalArgv } from './journal-command.ts';
 import serverLogsScript from './server-logs.sh';
 import { registerCibSecrets } from '../../../formats/xml.ts';
 import { assertExited } from '../../../util/run-or-throw.ts';
+import { escapeControlCharacters } from '../../../util/text.ts';
 
 /* Collects guest and host logs for `lab logs` and for failure reports. */
 
@@ -125,13 +125,13 @@ export async function* followJournals(
   await Promise.all(followers.map(({ logs }) => logs.stop()));
 }
 
-/** Formats an entry with secrets redacted: `2026-12-31T10:41:37.123Z molly corosync[250]: …`. */
+/** Formats an entry: `2026-12-31T10:41:37.123Z molly corosync[250]: …`. */
 export const formatLogEntry = ({ at, from, text }: ReportLogEntry): string =>
-  `${new Date(at).toISOString()} ${from} ${sanitizeForDisplay(text).replaceAll('\n', '\n    ')}\n`;
+  `${new Date(at).toISOString()} ${from} ${escapeControlCharacters(text).replaceAll('\n', '\n    ')}\n`;
 
 /**
  * Collects the merged journals and each guest's cluster configuration, console output and log files, keyed by file
- * name. If a source is unreadable, its file contains the error. Secrets are not necessarily redacted.
+ * name. If a source is unreadable, its file contains the error.
  */
 export async function collectDiagnosticFiles(
   context: LabContext,

@@ -1,5 +1,6 @@
 import { joinWithAnd } from '../../../util/text.ts';
 import type { FailureEvidence } from '../../history/evidence.ts';
+import { truncateText } from '../../../model/excerpt.ts';
 
 /** Whether a path is more likely to be configuration than data that the server wrote. */
 export const isConfigurationPath = (path: string): boolean => !path.startsWith('/var/');
@@ -16,7 +17,7 @@ function describeFiles({ node, workingNode, difference, paths }: Extract<Failure
 /** In characters. */
 const maxLineLength = 300;
 
-const shortenLine = (line: string) => (line.length > maxLineLength ? `${line.slice(0, maxLineLength)}…` : line);
+const shortenLine = (line: string) => truncateText(line, maxLineLength);
 
 /** Describes a piece of evidence in one sentence. */
 export function describeEvidence(evidence: FailureEvidence): string {
