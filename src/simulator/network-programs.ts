@@ -203,8 +203,10 @@ const sysctl: ProgramHandler = ({ machine: { tree }, args }) => {
 };
 
 /** curl(1) on a machine that cannot reach any server. */
-const curl: ProgramHandler = ({ args }) =>
-  fail(6, `curl: (6) Could not resolve host: ${URL.parse(args.at(-1) ?? '')?.host}`);
+const curl: ProgramHandler = ({ input }) => {
+  const url = URL.parse(/^url = "(.*)"$/m.exec(String(input))?.[1] ?? '');
+  return url ? fail(6, `curl: (6) Could not resolve host: ${url.host}`) : fail(2, 'curl: no URL specified!');
+};
 
 export const networkPrograms: Readonly<Record<string, ProgramHandler>> = {
   curl,

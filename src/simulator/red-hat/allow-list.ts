@@ -70,7 +70,7 @@ const programsBySource: Readonly<Record<string, Readonly<Record<string, string |
     uname: '-m -n -r -s',
     wc: '-c -l',
   },
-  'curl 7.15.5': { curl: '--fail --location --output --show-error --silent' },
+  'curl 7.15.5': { curl: '--config --fail --location --output --show-error --silent' },
   'diffutils 2.8.1': { cmp: '-n' },
   'e2fsprogs 1.39': { blkid: '-c', debugfs: '-c -f -R -w', e2fsck: '-f -n -p -y' },
   'findutils 4.2.27': {

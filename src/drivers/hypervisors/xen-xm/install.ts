@@ -12,6 +12,7 @@ import { readXmDomains } from './xm-list.ts';
 import { typicalRootfsBytes } from '../../../images/debian-image.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { formatRecreateHint } from '../../../steps/incomplete-files.ts';
+import { findSecrets } from '../../../model/secret-layouts.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
 const installerDomainName = 'Default';
@@ -91,6 +92,19 @@ function planDomainFileRemoval(host: HostReader, image: Image, text: string | un
 }
 
 /**
+ * virt-install(1) takes URLs only as arguments, which every user of the host can read.
+ * @throws UnusableFileError if lab.yaml has credentials in one of them
+ */
+function assertNoSecretArguments({ argv }: CommandChange): void {
+  const withSecret = argv.find((word) => findSecrets(word).length > 0);
+  if (withSecret === undefined) return;
+  throw new UnusableFileError(
+    `cannot start the installer: other users could read the credentials in ${withSecret}`,
+    'remove them from image.install.virtInstall in lab.yaml, and let the server admit the lab by its addresses',
+  );
+}
+
+/**
  * Starts the installer, unless the image already has an OS. An installation that failed is repeated.
  * @param install - a virt-install(1) command
  */
@@ -111,6 +125,7 @@ export function ensureInstallerStarted(lab: Lab, install: CommandChange): Task {
     const mayBePartial = isWritten && (await isCreatedByLab(host, lab));
     const defect = mayBePartial ? await readInstallationDefect(host, image) : undefined;
     if (isWritten && defect === undefined) return [];
+    assertNoSecretArguments(install);
     return [
       ...(defect === undefined ? [] : [planBlankImage(lab, assertDefined(image.bytes, "the image's size"), defect)]),
       // The marker outlives an image that was removed or wiped.
