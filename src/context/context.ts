@@ -63,7 +63,7 @@ export interface LabContext {
    * Acquires the lab lock. Later calls return the same lock until it is released.
    * @throws LockHeldError if another run holds it
    */
-  readonly takeLock: (experiment?: ExperimentClaim) => Promise<Lock>;
+  readonly takeLock: () => Promise<Lock>;
 }
 
 export interface OpenContextOptions {
@@ -71,6 +71,8 @@ export interface OpenContextOptions {
    * Whether to acquire the lock before reading the hosts, so that no other run can change the guests in between.
    */
   readonly locked?: boolean;
+  /** The experiment that the lock is acquired for, if any. */
+  readonly experiment?: ExperimentClaim;
   /** Whether the command modifies the hosts and may therefore start their daemons. Implied by `locked`. */
   readonly changes?: boolean;
   /** Whether the command builds the sandbox if there is none. */
@@ -207,20 +209,16 @@ async function probeHosts(
     ? [machine.name]
     : lab.hosts.map(({ name }) => name).filter((name) => !unreachableHosts.has(name));
   let heldLock: Promise<Lock> | undefined;
-  async function acquireLock(experiment?: ExperimentClaim): Promise<Lock> {
+  async function acquireLock(): Promise<Lock> {
     await confirmWrites();
-    const acquired = await lockHosts(session, { hosts, names: locked, path: lock }, experiment);
+    const acquired = await lockHosts(session, { hosts, names: locked, path: lock }, options.experiment);
     const release: Lock['release'] = (gone) => {
       heldLock = undefined;
       return acquired.release(gone);
     };
     return { ...acquired, release };
   }
-  const takeLock = (experiment?: ExperimentClaim) =>
-    (heldLock ??= acquireLock(experiment).catch((error: unknown) => {
-      heldLock = undefined;
-      throw error;
-    }));
+  const takeLock = () => (heldLock ??= acquireLock());
   if (options.locked) await takeLock();
   return {
     sandbox,

@@ -1,12 +1,14 @@
 import { hash } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
 import { createLockHeldError, formatLockOwner, type LockOwner, parseLockOwner } from '../hosts/lock.ts';
 import { getInnerLockPath } from '../hosts/work-lock.ts';
+import { LockHeldError } from '../model/errors.ts';
 import type { HostName, HostPool, Lock } from '../model/host.ts';
 import { registerOptionSecrets } from '../model/secrets.ts';
 import type { LookupContext } from './lab-not-found.ts';
 import type { UnreachableHosts } from './places/host-provider.ts';
-import { awaitWithProgress, emitNotice, type Session } from './session.ts';
+import { assertNotInterrupted, awaitWithProgress, emitNotice, type Session } from './session.ts';
 
 /*
  * A run holds the lab's lock while it changes the lab. An experiment, such as `lab check`, consists of many runs and
@@ -22,11 +24,16 @@ export const publicKey = 'anyone';
 
 /** The experiment on whose behalf the lock is acquired. */
 export interface ExperimentClaim {
+  /** Identifies the experiment to other commands: `lab check`. */
   readonly command: string;
+  /**
+   * - `test-run`: `lab check` or `lab test`.
+   * - `external-test`: a test that another program runs. It waits for the lock, because runners start tests in
+   *   parallel. It then keeps out only these two kinds, since its own commands look like anyone else's.
+   */
+  readonly kind?: 'test-run' | 'external-test';
   /** The keys of the runs that may still change the lab. */
   readonly admits: readonly string[];
-  /** Set if the experiment must not start during an external test, although other commands may. */
-  readonly isTestRun: boolean;
 }
 
 /** The parts of a context needed to read who holds the lock. */
@@ -63,9 +70,11 @@ export async function lockHosts(
   const user = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
   const who = experiment ? `${experiment.command} by ${user}` : user;
   const owner = formatLockOwner({ who, admits: experiment?.admits ?? [] });
-  const keys = [...listLockKeys(session), ...(experiment?.isTestRun ? [] : [publicKey])];
+  const keys = [...listLockKeys(session), ...(experiment?.kind ? [] : [publicKey])];
   const onWait = (message: string) => emitNotice(session, message);
-  const acquiring = Promise.all(names.map((name) => hosts.lock(name, path, owner, onWait, keys)));
+  const lockHost = (name: HostName) => hosts.lock(name, path, owner, onWait, keys);
+  const waitForHost = (name: HostName) => retryWhileHeld(session, () => lockHost(name));
+  const acquiring = Promise.all(names.map(experiment?.kind === 'external-test' ? waitForHost : lockHost));
   const locks = await awaitWithProgress(session, () => 'acquiring the lab lock', acquiring);
   return {
     onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
@@ -73,6 +82,22 @@ export async function lockHosts(
       await Promise.all(locks.map((lock) => lock.release(gone)));
     },
   };
+}
+
+const retryIntervalMs = 500;
+
+/** @throws InterruptedError */
+async function retryWhileHeld(session: Session, acquire: () => Promise<Lock>): Promise<Lock> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await acquire();
+    } catch (error) {
+      if (!(error instanceof LockHeldError)) throw error;
+      if (attempt === 0) emitNotice(session, `${error.message}; waiting for it to finish`);
+    }
+    await setTimeout(retryIntervalMs);
+    assertNotInterrupted(session);
+  }
 }
 
 /** Reads who holds the lab's lock, followed by the holders of its inner locks. */
