@@ -41,7 +41,7 @@ export const guestDefinitionsChapter = chapter('4', 'Guest definitions', ({ on, 
 
     // Not in the cookbook: link each container to the root filesystem shared by all containers with that image.
     const root = hasContainerGuests(lab)
-      ? diskHost.step('system', ensureRootfsLinked(guest), { after: [clone] })
+      ? diskHost.step('system', ensureRootfsLinked(lab, guest), { after: [clone] })
       : clone;
 
     // "Edit the two domain configuation files you just created."

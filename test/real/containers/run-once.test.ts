@@ -214,7 +214,7 @@ describe('in one lab', () => {
     const { exitCode, all } = await project.start('up');
 
     expect(exitCode, all).not.toBe(0);
-    expect(all).toContain("a1's files in /guests/a1/changes");
+    expect(all).toContain("a1's files (/guests/a1/changes is missing");
     await project.lab('up', '--yes');
     expect(await readLog()).toBe('init-db\nnew boot');
   });

@@ -2,14 +2,14 @@ import { basename } from 'node:path/posix';
 import { getPathInImageDirectory } from '../../../config/resolve-lab.ts';
 import type { Guest, Image, Lab } from '../../../config/lab.ts';
 import { getHostPaths } from '../../../config/paths.ts';
-import { command } from '../../../model/change.ts';
+import { type Change, command } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import type { Task } from '../../../model/step.ts';
+import type { HostReaders, Task } from '../../../model/step.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
 import type { SharedRootfsPaths } from '../../../images/disk-image.ts';
 import { task } from '../../../steps/task.ts';
-import { getContainerUnitName } from './programs.ts';
+import { getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import wipeContainerScript from './wipe-container.sh';
 
 /* Containers share a read-only root filesystem. The `host` symlink in a container's directory points to it. */
@@ -34,22 +34,42 @@ const readLinkTargets = async (host: HostReader, ...links: readonly string[]) =>
   links.length === 0 ? [] : (await host.read(['readlink', ...links])).stdout.split('\n').filter(Boolean);
 
 /**
+ * Plans the directories that a container writes to. Its domain file is written after them, so if that exists, a missing
+ * directory has been lost, and replacing it with an empty one requires approval.
+ */
+async function planWritableDirectories({ host, on }: HostReaders, lab: Lab, guest: Guest): Promise<readonly Change[]> {
+  const home = getContainerDirectory(guest);
+  const directories = [{ path: `${home}/changes`, contents: `${guest.name}'s files` }];
+  // One guest speaks for the shared directory, so that its loss is listed once.
+  if (lab.sharedDirectory !== undefined && guest.name === (lab.existing[0] ?? guest.name))
+    directories.push({
+      path: `${getParentDirectory(home)}/${sharedDirectoryName}/changes`,
+      contents: `the files in ${lab.sharedDirectory}`,
+    });
+  const [domainFile, ...found] = await Promise.all([
+    on(guest.host).stat(guest.domainFile),
+    ...directories.map(({ path }) => host.stat(path)),
+  ]);
+  return directories.flatMap(({ path, contents }, n) => {
+    const destroys = domainFile && `${contents} (${path} is missing and would be recreated)`;
+    return found[n] ? [] : command(['mkdir', '-p', path], { creates: path, destroys });
+  });
+}
+
+/**
  * Links a new container to its root filesystem. If its OCI image has changed, the container is recreated, because
  * its files depend on the old image. Like a VM, an existing container keeps its Debian release.
- * This step creates the writable layer, and the domain file follows it. A domain file without the layer therefore means
- * that the container's files have been lost, and starting again from the image requires approval.
  */
-export function ensureRootfsLinked(guest: Guest): Task {
+export function ensureRootfsLinked(lab: Lab, guest: Guest): Task {
   const { name, image } = guest;
   const home = getContainerDirectory(guest);
-  const layerPath = `${home}/changes`;
   const { directory, copyDirectory } = getSharedRootfs(image);
-  return task({ title: `Link ${name} to its OS image`, invalidatesPlan: true }, async ({ host, on }) => {
-    const [[found], availableAtStart, layer, domainFile] = await Promise.all([
+  return task({ title: `Link ${name} to its OS image`, invalidatesPlan: true }, async (readers) => {
+    const { host } = readers;
+    const [[found], availableAtStart, directories] = await Promise.all([
       readLinkTargets(host, `${home}/host`),
       host.list(rootfsDirectory),
-      host.stat(layerPath),
-      on(guest.host).stat(guest.domainFile),
+      planWritableDirectories(readers, lab, guest),
     ]);
     const desired = getRootfsName(directory);
     const target = availableAtStart === undefined || availableAtStart.includes(desired) ? directory : copyDirectory;
@@ -58,14 +78,12 @@ export function ensureRootfsLinked(guest: Guest): Task {
       creates: home,
       leavesNoProcess: true,
     });
-    const loss =
-      domainFile && !layer && `${name}'s files in ${layerPath} (the directory is missing and would be recreated)`;
-    if (found === undefined) return [{ ...link, destroys: loss || undefined }];
+    if (found === undefined) return [...directories, link];
     const isOci = [getRootfsName(found), desired].some((rootfs) => rootfs.startsWith(ociPrefix));
-    if (!isOci || getRootfsName(found) === desired)
-      return loss ? [command(['mkdir', layerPath], { destroys: loss })] : [];
+    if (!isOci || getRootfsName(found) === desired) return directories;
     const destroys = `all files on ${name} (its OS image has changed from ${getRootfsName(found)} to ${desired})`;
     return [
+      ...directories,
       command(sh(wipeContainerScript, name, getContainerUnitName(name), home), {
         why: `shut down ${name} and delete its files in ${home}`,
         destroys,

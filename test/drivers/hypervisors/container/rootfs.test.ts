@@ -11,15 +11,17 @@ import { createTempDirectory } from '../../../cli/process.ts';
 import { createLocalGuest } from '../../../steps/local-guest.ts';
 
 test.each([
-  ['its writable layer', 'changes'],
-  ['its whole directory', ''],
-])('a container that has lost %s is recreated only with approval', async (_, lost) => {
+  ['its writable layer', 'changes', "molly's files (/guests/molly/changes is missing"],
+  ['its whole directory', '', "molly's files (/guests/molly/changes is missing"],
+  ['the shared directory', '../@shared', 'the files in /shared (/guests/@shared/changes is missing'],
+])('a container that has lost %s is recreated only with approval', async (_, lost, message) => {
   const root = createTempDirectory();
   const host = createLocalGuest(root);
-  const guest = getPrimaryGuest(parseLab('hypervisor: container', 'lab.yaml'));
+  const lab = parseLab('hypervisor: container', 'lab.yaml');
+  const guest = getPrimaryGuest(lab);
   /** Applies the step, and returns what needed approval. */
   async function up() {
-    const changes = await ensureRootfsLinked(guest).plan({ host, on: () => host });
+    const changes = await ensureRootfsLinked(lab, guest).plan({ host, on: () => host });
     for (const change of expandChanges(changes)) await applyChange(change, host, () => {});
     return describeDestructiveChanges(changes);
   }
@@ -30,6 +32,6 @@ test.each([
 
   rmSync(join(root, getContainerDirectory(guest), lost), { recursive: true });
 
-  expect(await up()).toEqual([expect.stringMatching(/^molly's files in .*changes \(the directory is missing/)]);
+  expect(await up()).toEqual([expect.stringContaining(message)]);
   expect(await up()).toEqual([]);
 });
