@@ -69,7 +69,7 @@ export interface Lab extends Pick<LabSpec, PassThroughKey> {
   readonly adopt?: readonly string[];
   /** The text of lab.yaml. lab saves it on the host, so that `lab destroy` works without the file. */
   readonly source: string;
-  /** Set if `cluster.auto_tie_breaker` is true: its place in lab.yaml, for an error that only `lab up` reports. */
+  /** Where lab.yaml sets `cluster.auto_tie_breaker`, for an error that only `lab up` reports. */
   readonly autoTieBreakerPlace?: SourceLocation;
 }
 

@@ -116,12 +116,13 @@ export function createLabResolver(
       mounts: resolveMounts(spec, source, local),
       resources: resources === undefined ? undefined : local.resourceFile(['cluster', 'resources'], resources),
       source: text,
-      autoTieBreakerPlace: lab.cluster.auto_tie_breaker
-        ? source.place(['cluster', 'auto_tie_breaker'], 'key')
-        : undefined,
+      autoTieBreakerPlace: placeIfSet(source, ['cluster', 'auto_tie_breaker']),
     };
   };
 }
+
+const placeIfSet = (source: YamlSource, path: readonly string[]) =>
+  source.has(path) ? source.place(path, 'key') : undefined;
 
 /**
  * Registers the secrets in the `cluster.resources` file, reserves its virtual IPs, and adds the packages that it needs

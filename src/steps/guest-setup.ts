@@ -104,8 +104,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, options: Setu
       planSetupCopies(host, copies, commands, recorded),
     ]);
     const newCommands = commands.filter(({ id }) => copying.pending.has(id));
-    if (leftoverWait)
-      return [leftoverWait, ...newCommands.filter(({ id }) => id !== unfinished?.id).map(({ change }) => change)];
+    if (leftoverWait) return [leftoverWait, ...listChangesExcept(newCommands, unfinished?.id)];
     if (newCommands.length > 0) await assertCommandsMayRun(readers, { attempt: unfinished, commands, guests });
     const record = createRecordWriter(found);
     const changes = [
@@ -158,6 +157,9 @@ const planEditCheckpoint = (copies: readonly SetupFileCopy[], next?: string) =>
 /** Returns the lines of the record that are not about any of these commands. */
 const omitCommands = (lines: readonly string[], commands: readonly PreparedCommand[]) =>
   lines.filter((line) => !commands.some(({ id }) => line.includes(id)));
+
+const listChangesExcept = (commands: readonly PreparedCommand[], omittedId?: string) =>
+  commands.flatMap(({ id, change }) => (id === omittedId ? [] : change));
 
 const planBackgroundNotice = (commands: readonly PreparedCommand[], hint: string) =>
   commands.some(({ text }) => backgroundPattern.test(text)) ? [noticeChange(backgroundWarning + hint)] : [];

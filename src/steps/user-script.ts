@@ -4,7 +4,7 @@ import { sh } from '../model/sh.ts';
 import { setupCommandMarker } from './leftover-commands.ts';
 import runScript from './run-script.sh';
 
-const endMarker = '#end-of-script';
+const endMarker = '\n# end of script';
 
 /**
  * Returns the command that runs a user's script with the interpreter from its shebang line, or with sh. The script

@@ -94,14 +94,14 @@ describe.for([
   });
 
   test('arrives as typed, however long it is', async () => {
-    const text = `%s \\n $HOME 'é" #end-of-script\n\n${'x'.repeat(200_000)}`;
+    const text = `%s \\n $HOME 'é"\n# end of script\n\n${'x'.repeat(200_000)}`;
 
     expect((await start(`${shebang}cat <<'EOF'\n${text}\nEOF\n`).command).stdout).toBe(text);
   });
 
   test('does not run if only part of it arrives', async () => {
     const { command, readRecord } = start(`${shebang}echo /srv/old`, {
-      cutInput: (input) => input.replace(/old.*/, ''),
+      cutInput: (input) => input.replace(/old.*/s, ''),
     });
 
     expect(await command).toMatchObject({ exitCode: 1, stdout: '', stderr: 'the script arrived incomplete' });

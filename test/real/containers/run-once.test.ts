@@ -229,7 +229,7 @@ describe('in one lab', () => {
   });
 });
 
-test('a command in setup.run outlives the login session that its own reboot ends', async () => {
+test('a command in setup.run outlives the login session that its reboot ends, and logind may delay that', async () => {
   const { lab, writeLab, readLog } = createLab();
   const enablePam = 'echo UsePAM yes > /etc/ssh/sshd_config.d/00-pam.conf && systemctl restart ssh';
   const writeSetup = (...commands: readonly string[]) =>
@@ -242,6 +242,13 @@ test('a command in setup.run outlives the login session that its own reboot ends
   await lab('up');
 
   expect(await readLog()).toBe('before\nafter');
+
+  const inhibit = 'systemd-run systemd-inhibit --mode delay sleep 600; until ls /run/systemd/inhibit/*; do :; done';
+  writeSetup(`${inhibit}; touch /run/old-boot; reboot`, 'ls /run/old-boot || echo delayed >> /shared/log');
+
+  await lab('up');
+
+  expect(await readLog()).toBe('before\nafter\ndelayed');
 });
 
 describe.for(['SIGKILL', 'SIGTERM'] as const)('the postgresql template, after %s', (signal) => {

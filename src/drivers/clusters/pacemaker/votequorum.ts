@@ -9,10 +9,10 @@ import { InvalidInputError } from '../../../model/errors.ts';
  */
 export function checkVotequorumSettings(lab: NodesOnlyLab): readonly string[] {
   const { guests, cluster, autoTieBreakerPlace: place } = lab;
-  if (!place || cluster.wait_for_all || guests.length % 2 === 0) return [];
+  if (!place || !cluster.auto_tie_breaker || cluster.wait_for_all || guests.length % 2 === 0) return [];
   const condition = `with an odd number of nodes (${guests.length})`;
   const fix = 'set cluster.wait_for_all to true, or remove cluster.auto_tie_breaker';
   if (!cluster.last_man_standing) return [`cluster.auto_tie_breaker has no effect ${condition}; ${fix}`];
-  const message = `cluster.auto_tie_breaker: ${condition} and last_man_standing, corosync starts only with wait_for_all`;
+  const message = `cluster.auto_tie_breaker: ${condition} and last_man_standing, corosync needs wait_for_all to start`;
   throw new InvalidInputError([{ place, message, hint: fix }]);
 }
