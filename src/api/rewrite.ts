@@ -62,8 +62,8 @@ function rewriteXml(text: string, { name, uuid, disk, vif }: RewriteOptions, fil
 function rewriteXenConfig(text: string, options: RewriteOptions, file: string): string {
   const { name, uuid, disk, vif, annotate = false } = options;
   const renewed = name === undefined ? {} : buildXenCloneEdits(text, name, file);
-  const getList = (key: string) =>
-    [renewed[key] ?? parseDomainFileValues(text, file).get(key) ?? []].flat().map(String);
+  const values = parseDomainFileValues(text, file);
+  const getList = (key: string) => [renewed[key] ?? values.get(key) ?? []].flat().map(String);
   const disks = disk?.map(parseDiskArgument).reduce(upsertXenDisk, getList('disk'));
   const nics = vif?.map((spec, n) => updateKeyValueList(getList('vif')[n] ?? '', resolveNic(spec, text, file)));
   const vifs = nics ? [...nics, ...getList('vif').slice(nics.length)] : renewed.vif;

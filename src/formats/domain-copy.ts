@@ -36,7 +36,8 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
     xml(xml) {
       for (const uuid of getChildElements(xml.root, 'uuid')) xml.set(uuid, {}, v4());
       for (const genid of getChildElements(xml.root, 'genid')) genid.children = [];
-      for (const hwuuid of getChildElements(xml.root, 'hwuuid')) {
+      const hwuuid = findElement(xml.root, 'hwuuid');
+      if (hwuuid) {
         const uuid = v4();
         setSmbiosUuid(xml, hwuuid.text, uuid);
         xml.set(hwuuid, {}, uuid);
@@ -193,8 +194,11 @@ function deriveNicName(nic: string, names: DomainNames): string {
 }
 
 /** Derives the clone's path within the same directory, the only one known to exist. */
-const derivePath = (path: string, names: DomainNames) =>
-  path.replace(/[^/]*$/, (file) => replaceDomainName(file, names) ?? `${file}.${names.name}`);
+function derivePath(path: string, names: DomainNames): string {
+  const start = path.lastIndexOf('/') + 1;
+  const file = path.slice(start);
+  return path.slice(0, start) + (replaceDomainName(file, names) ?? `${file}.${names.name}`);
+}
 
 /**
  * With `vncunused`, Xen uses the first free display from `vncdisplay` up. A `vnclisten` with a colon goes to QEMU's

@@ -19,6 +19,9 @@ export interface DomainSetting {
   readonly isShareable: boolean;
 }
 
+/** A key is examined once for each value below it, so an absurdly long one would take quadratic time. */
+const truncateKey = (key: string) => key.slice(-100);
+
 const matchAny = (...patterns: readonly string[]) => new RegExp(patterns.join('|'));
 
 const shareableXenKeys = matchAny(
@@ -90,12 +93,13 @@ function splitSetting({ key, name, value: whole, isShareable }: DomainSetting): 
 }
 
 /** Returns the option that a command-line argument belongs to: `vnc` for the argument after `-vnc`. */
-const parseOptionName = (previous = '') => /^--?([\w-]+)$/.exec(previous)?.[1];
+const parseOptionName = (previous = '') => /^--?([\w-]{1,100})$/.exec(previous)?.[1];
 
 /** Lists the literal values of a Xen config. */
 export function listXenSettings(values: XenValues): readonly DomainSetting[] {
-  const settings = [...values.keys()].flatMap((key) =>
-    getStrings(values, key).flatMap((value, n, items) => {
+  const settings = [...values.keys()].flatMap((fullKey) =>
+    getStrings(values, fullKey).flatMap((value, n, items) => {
+      const key = truncateKey(fullKey);
       const name = parseOptionName(items[n - 1]) ?? key;
       return splitSetting({ key, name, value, isShareable: shareableXenKeys.test(key) });
     }),
@@ -111,7 +115,7 @@ export const isReadOnlyDevice = (device: Element): boolean =>
 export function listXmlSettings(parent: Element, prefix = '', isParentShareable = false): readonly DomainSetting[] {
   return getChildElements(parent).flatMap((element, n, siblings) => {
     if (prefix === '' && element.name === 'devices') return listXmlSettings(element);
-    const key = prefix + element.name;
+    const key = truncateKey(prefix + element.name);
     const { readonly, mode, value } = element.attributes;
     // A `<loader readonly='no'>` holds UEFI variables, and even an `<rng>` may listen on a socket.
     const isShareable =
