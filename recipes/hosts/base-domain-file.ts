@@ -1,5 +1,6 @@
 import type { Image, Lab, LabHost } from '../../src/config/lab.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
+import { inspectDomainFile } from '../../src/formats/domain-file.ts';
 import { parseOwnershipMarker, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
 import { file, decodeText } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
@@ -33,9 +34,10 @@ export function ensureBaseDomainFile(lab: Lab, image: Image): Task {
 }
 
 /**
- * Returns whether lab's virt-install run wrote this domain config file. Such a file contains the base image's UUID
+ * Returns whether lab's virt-install run wrote this domain config file. Such a file sets the base image's UUID
  * but has no ownership marker yet.
  */
 export function isWrittenByOurInstaller(text: string, image: Image): boolean {
-  return image.install.by === 'virtInstall' && parseOwnershipMarker(text) === undefined && text.includes(image.uuid);
+  if (image.install.by !== 'virtInstall' || parseOwnershipMarker(text) !== undefined) return false;
+  return inspectDomainFile(text, 'Default').entries.get('uuid')?.value === image.uuid;
 }

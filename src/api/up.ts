@@ -11,6 +11,7 @@ import { omitHealthChapter } from '../../recipes/runs/parts.ts';
 import type { Lab } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
+import { assertLabBuildable } from '../context/build-errors.ts';
 import { assertNoMissingSettings } from '../context/missing-settings.ts';
 import { isLabAbsent } from '../context/lab-not-found.ts';
 import { checkMachineAfterPlan } from '../context/machine-checks.ts';
@@ -215,6 +216,7 @@ export function withStartedHosts<T>(
  */
 export async function prepareProvisioning(opened: LabContext, options: CommonRunOptions): Promise<LabContext> {
   await assertNoMissingSettings(opened);
+  assertLabBuildable(opened);
   await warnAboutLogout(opened);
   // A real run has already confirmed the directory, when it opened the lab.
   if (options.dryRun) await confirmDirectory(opened, options);

@@ -254,7 +254,7 @@ function buildXlParts(desired: ParsedXenDisk, template: ParsedXenDisk): readonly
     return { name, before: name === value.trim() ? spacing : `${spacing}${name}=`, value };
   });
   // `target=` consumes the rest of the string, so it must come last.
-  const isLast = (part: XenDiskParameter) => Number(part.before.endsWith('target='));
+  const isLast = (part: XenDiskParameter) => Number(part.before.trimStart() === 'target=');
   return parts
     .toSorted((a, b) => isLast(a) - isLast(b))
     .map((part, n) => (n === 0 ? { ...part, before: part.before.trimStart() } : part));

@@ -16,7 +16,7 @@ export function getLocationAtOffset(text: string, offset: number, file: string):
 }
 
 /** Formats a location as `lab.yaml:3:5`, omitting unknown parts. */
-function formatLocation({ file, line, column }: SourceLocation): string {
+export function formatLocation({ file, line, column }: SourceLocation): string {
   return [file, line, line === undefined ? undefined : column].filter((part) => part !== undefined).join(':');
 }
 

@@ -12,6 +12,13 @@ function startGuestUnit(world: SimulatedWorld, { state, tree }: SimulatedMachine
   const text = state.loaded[unit] ?? '';
   const saved = /^AssertPathExists=!(.+)$/m.exec(text)?.[1];
   if (saved !== undefined && tree.has(saved)) return { is: 'failed', lines: ['Assertion failed'] };
+  // The last argument of ExecStartPre= is the disk that no other domain may be using.
+  const disk = /^ExecStartPre=.* "(.*)"$/m.exec(text)?.[1] ?? '';
+  const [user] =
+    Object.entries(world.state.running).find(([, { domain }]) =>
+      Object.values(domain.hardware.images).includes(disk),
+    ) ?? [];
+  if (user !== undefined) return { is: 'failed', lines: [`${disk} is used by domain ${user}`] };
   const path = /^ExecStart=xl create (\S+)$/m.exec(text)?.[1] ?? '';
   const { code, stderr = '' } = xlCreate(world, path, state.services[unit]?.since);
   return code === 0 ? { is: 'running' } : { is: 'failed', lines: stderr.trimEnd().split('\n') };

@@ -34,6 +34,7 @@ export const packageNameMappings: Readonly<Record<string, PackageMapping>> = {
   'pacemaker-cli-utils': ['/usr/sbin/crm_mon', 'pacemaker-cli', 'pacemaker-cli', ''],
   'perl-base': ['/usr/bin/perl', 'perl-interpreter', 'perl-base', 'perl'],
   procps: ['/usr/bin/pgrep', 'procps-ng', 'procps', 'procps-ng'],
+  python3: ['/usr/bin/python3', 'python3', 'python3', 'python'],
   'qemu-system-x86': ['/usr/bin/qemu-system-x86_64', 'qemu-kvm', 'qemu-x86', 'qemu-base'],
   'qemu-utils': ['/usr/bin/qemu-img', 'qemu-img', 'qemu-tools', 'qemu-img'],
   skopeo: ['/usr/bin/skopeo', 'skopeo', 'skopeo', 'skopeo'],

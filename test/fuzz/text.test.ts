@@ -17,7 +17,8 @@ import { editDomainXml, addDomainOwnershipMarker } from '../../src/formats/domai
 import { parseSfdiskPartitions, parseLvmRootOffset } from '../../src/facts/image-root.ts';
 import { parseFailedInitStage } from '../../src/drivers/clusters/cman/init-service.ts';
 import { parseVifOption } from '../../src/formats/vif-spec.ts';
-import { parseXmList, parseXmLongList } from '../../src/drivers/hypervisors/xen-xm/xm-list.ts';
+import { parseDomainTable } from '../../src/drivers/hypervisors/xen/domain-table.ts';
+import { parseXmLongList } from '../../src/drivers/hypervisors/xen-xm/xm-list.ts';
 import * as scriptlets from '../../src/hosts/scriptlets.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
@@ -186,7 +187,7 @@ const parsers: Readonly<Record<string, readonly [readonly string[], (text: strin
   'sfdisk -d': [samples.partitions, parseSfdiskPartitions],
   'LVM metadata': [samples.lvms, parseLvmRootOffset],
   'service cman start': [samples.stages, (text) => parseFailedInitStage({ stdout: text })],
-  'xm list': [samples.xmLists, parseXmList],
+  'xm list': [samples.xmLists, parseDomainTable],
   'xm list --long': [samples.xmLongs, parseXmLongList],
   'ip maddr show': [samples.groups, (text) => parseMulticastGroupNics('225.0.0.12', text)],
   'Pacemaker duration': [['30s', '5min', 'PT1H'], parseCibSeconds],

@@ -1,3 +1,4 @@
+import type { ConfigError } from '../../config/config-errors.ts';
 import type { DoctorCheck } from '../../doctor/checks/check.ts';
 import type { OomKillReader } from '../../doctor/checks/memory.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
@@ -46,6 +47,8 @@ export interface HypervisorDriver {
   readonly sandbox?: 'host' | 'vm';
   /** Finds the first lab.yaml key that this hypervisor does not support. Omitted if it supports all of them. */
   findUnsupported?(config: LabConfig): UnsupportedSetting | undefined;
+  /** Finds the errors in lab.yaml that stop only `lab up`, so that a partly built lab can still be destroyed. */
+  findBuildErrors?(lab: Lab): readonly ConfigError[];
   /**
    * Runs before every command on a host that lab did not create.
    * @throws LabError if lab must not touch the host

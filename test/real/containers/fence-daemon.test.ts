@@ -65,6 +65,7 @@ describe('the fence daemon', () => {
     ['the domain survives xl destroy', 'immortal', '', 'still exists'],
     ['xl fails', 'xl-fails', '', 'cannot init xl context'],
     ['the xl list output is truncated', 'xl-stops', '', 'dom0 is missing'],
+    ['a row of xl list is malformed', 'domains/2', 'frederick x 7\n', 'cannot parse this row'],
     ['the name belongs to another domain', 'domains/2', `frederick ${'1'.repeat(36)}\n`, 'UUID mismatch'],
   ])('does not report a successful power-off if %s', async ([, file = '', text = '', reason = '']) => {
     const dom0 = await startFakeDom0();
@@ -75,6 +76,15 @@ describe('the fence daemon', () => {
     expect(stdout).toBe(failure);
     await dom0.expectInLog(reason);
     if (file !== 'immortal') expect(dom0.changes()).toEqual([]);
+  });
+
+  test.for(['---sw-', '---sS-', '---s?-'])('powers off a guest in state %s', async (state) => {
+    const dom0 = await startFakeDom0();
+    writeFileSync(dom0.at('domains/2'), `${readFileSync(dom0.at('domains/2'), 'utf8').trim()} ${state}\n`);
+
+    await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    expect(dom0.changes()).toEqual(['destroy 2']);
   });
 
   test('powers off a guest whose unit is about to create its domain', async () => {

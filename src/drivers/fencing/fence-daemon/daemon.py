@@ -91,9 +91,18 @@ def run(*command):
     return result.stdout
 
 
+def parse_row(line):
+    """Returns a domain's name, ID and UUID. Its state may have any letter, such as S after a soft reset."""
+    match = re.match(r'(.*?\S)? +(\d+) +\d+ +\d+ +[^\s\d]{6} +[\d.]+ *([\da-f-]{36})?', line)
+    # Skipping the row would report its domain as off.
+    if not match:
+        raise OperationError(f'cannot parse this row of xl list: {line!r}')
+    return match.groups('')
+
+
 def find_domain_id(guest, listing):
     """Returns the guest's domain ID from the output of `xl list -v`, or None if the guest is off."""
-    rows = re.findall(r'^(.+?) +(\d+) +\d+ +\d+ +[a-z-]{6} +[\d.]+ *([\da-f-]{36})?', listing, re.MULTILINE)
+    rows = [parse_row(line) for line in listing.split('\n')[1:] if line.strip()]
     # A listing without dom0 is incomplete and cannot be trusted.
     if not any(domain_id == '0' for _, domain_id, _ in rows):
         raise OperationError('the output of xl list is incomplete: dom0 is missing')

@@ -18,7 +18,8 @@ export const builtInFenceDaemonDriver: FencingDriver = {
     address.includes(':')
       ? [{ path: ['fencing', 'address'], message: 'the xl toolstack requires an IPv4 address' }]
       : [],
-  packages: [{ name: 'python3', otherDistros: ['/usr/bin/python3', 'python3', 'python3', 'python'] }],
+  // The xl driver already requires python3.
+  packages: [],
   service: (lab) => ({
     ...getFenceDaemonPaths(lab),
     displayName: 'the fence daemon',

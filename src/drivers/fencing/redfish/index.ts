@@ -7,7 +7,7 @@ export const redfishDriver = createEmulatedDeviceDriver({
   name: 'redfish',
   message: 'one BMC per guest, via fence_redfish',
   // `otherDistros` lists the program, then its Fedora, openSUSE and Arch Linux packages ('' if unavailable).
-  packages: [{ name: 'python3', otherDistros: ['/usr/bin/python3', 'python3', 'python3', 'python'] }, 'openssl'],
+  packages: ['python3', 'openssl'],
   agent: 'fence_redfish',
   // ssl_insecure is required because the device, like most BMCs, has a self-signed certificate.
   options: (lab) => ({ ...getDeviceLoginOptions(lab), ssl_insecure: true, systems_uri: '/redfish/v1/Systems/1' }),

@@ -1,6 +1,8 @@
+import type { ConfigError } from '../../../config/config-errors.ts';
 import type { Guest, Lab } from '../../../config/lab.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import type { CommandChange } from '../../../model/change.ts';
+import checkDiskUnused from './check-disk-unused.py';
 
 /*
  * `xl create` leaves two processes behind: a monitor, and the QEMU that serves the disks. In the caller's cgroup
@@ -13,6 +15,20 @@ import type { CommandChange } from '../../../model/change.ts';
  */
 export const getXlGuestUnitName = ({ name }: Pick<Guest, 'name'>): string => `lab-guest-${name.replaceAll('.', '_')}`;
 
+/** Finds the guests that would share a unit, such as db.a and db_a. */
+export const findUnitNameClashes = ({ guests }: Lab): readonly ConfigError[] =>
+  [...Map.groupBy(guests, getXlGuestUnitName)].flatMap(([unit, [first, ...others]]) =>
+    others.map(({ name }) => ({
+      path: ['guests', name],
+      at: 'key',
+      message: `${first?.name} and ${name} would share the systemd unit ${unit}`,
+      hint: 'rename one of them, so that the names differ in more than dots and underscores',
+    })),
+  );
+
+/** Quotes one argument of a unit's command. systemd decodes C escapes, and expands $ and % (systemd.service(5)). */
+const quoteUnitArgument = (text: string) => JSON.stringify(text).replace(/[$%]/g, '$&$&');
+
 /** Returns the file where xendomains saves a domain's memory (XENDOMAINS_SAVE in /etc/default/xendomains). */
 export const xendomainsSavePath = ({ name }: Pick<Guest, 'name'>): string => `/var/lib/xen/save/${name}`;
 
@@ -24,7 +40,8 @@ export const xlGuestUnitTimeoutMs = 600_000;
  *
  * - It shuts the guest down before xendomains stops. xendomains would save the guest and restore it later, and a
  *   node must not return with stale memory after the cluster has moved on.
- * - It refuses to start while another domain is using the guest's disk. `xl list -l` prints that path in quotes.
+ * - It refuses to start while another domain is using the guest's disk. The script is part of the unit, so that
+ *   `systemctl start` and the fence daemon need no other file.
  * - It only stops a domain with the guest's UUID, because someone else may have taken the name.
  * - With a single `-w`, xl would return before the domain is gone. A guest that does not shut down is powered off.
  */
@@ -43,7 +60,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=forking
 GuessMainPID=no
-ExecStartPre=sh -c '! xl list -l | grep -F "$$0"' '"${guest.disk}"'
+ExecStartPre=python3 -I -c ${quoteUnitArgument(checkDiskUnused)} ${quoteUnitArgument(guest.disk)}
 ExecStart=${create.argv.join(' ')}
 ExecStop=-sh -c 'xl list -v ${guest.name} | grep -qi ${guest.uuid} && \\
   (timeout 120 xl shutdown -w -w ${guest.name} || xl destroy ${guest.name})'

@@ -20,9 +20,9 @@ import { readUnmanagedXenDomains } from '../xen/unmanaged-domains.ts';
 import { type XenToolstack, createXenBaseDriver } from '../xen/toolstack.ts';
 import { ensurePrivateBridge, planFormerPrivateBridgeRemoval, planPrivateBridgeRemoval } from './bridge.ts';
 import { createOutsideUnitCause, createXendomainsSavedCause, listXlChecks } from './checks.ts';
-import { getXlGuestUnitName, renderXlGuestUnit, xendomainsSavePath } from './guest-unit.ts';
+import { findUnitNameClashes, getXlGuestUnitName, renderXlGuestUnit, xendomainsSavePath } from './guest-unit.ts';
 import { assertSupportedXlConf, readDom0SpareMemoryMiB } from './xl-conf.ts';
-import { readXlDomains, readXlDomainStates } from './xl-list.ts';
+import { readXlDomains, readXlDomainTable } from './xl-list.ts';
 
 /**
  * Renders an xl disk specification. xl rejects xm's `w!`, and its default backend rejects a block device that
@@ -42,7 +42,7 @@ const xlToolstack: XenToolstack = {
   start: (guest) => ['systemctl', 'start', getXlGuestUnitName(guest)],
   startLogArgv: (guest) => ['journalctl', '-u', getXlGuestUnitName(guest), '-n', '12', '-o', 'cat', '--no-pager'],
   spareMemory: readDom0SpareMemoryMiB,
-  states: readXlDomainStates,
+  readTable: readXlDomainTable,
   domains: readXlDomains,
   isSaved: async (host, guest) => (await host.stat(xendomainsSavePath(guest))) !== undefined,
   // `tsc_mode = "native"` lets a guest read the CPU's timestamp counter directly. Otherwise Xen may trap every
@@ -83,6 +83,8 @@ export const xenXlDriver: HypervisorDriver = {
   packages: (lab) => [
     ...listCommonHostPackages(lab),
     'procps',
+    // For the guests' units and the fence daemon.
+    'python3',
     ...(lab.guests.some(({ disk }) => isDevicePath(disk)) ? ['qemu-utils'] : []),
   ],
   // A sandbox dom0's image already includes all packages.
@@ -96,6 +98,7 @@ export const xenXlDriver: HypervisorDriver = {
       ]);
       return requirePackages(lab.host.name, qemus.some(Boolean) ? names : [...names, xenQemuPackage]).plan(readers);
     }),
+  findBuildErrors: findUnitNameClashes,
   checks: (lab) => listXlChecks(lab, baseDriver),
   ensureBridge: ensurePrivateBridge,
   planBridgeRemoval: (host, lab) => planPrivateBridgeRemoval(host, lab, createBridgeDomainReader(host, lab)),

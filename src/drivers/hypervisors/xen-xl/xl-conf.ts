@@ -1,4 +1,5 @@
 import { readAvailableMemoryMiB } from '../../../facts/machine.ts';
+import { inspectDomainFile } from '../../../formats/domain-file.ts';
 import { decodeText } from '../../../model/change.ts';
 import { RefusedError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
@@ -7,9 +8,12 @@ import type { HostReader } from '../../../model/host.ts';
 
 const xlConfPath = '/etc/xen/xl.conf';
 
-/** Returns a key's value. The last assignment wins. */
+/**
+ * Returns a key's value. xl.conf has the syntax of a domain config file. If it has an error, xl itself fails and
+ * says where.
+ */
 const parseSetting = (conf: string, key: string) =>
-  [...conf.matchAll(new RegExp(`^\\s*${key}\\s*=\\s*["']?(\\w+)`, 'gm'))].at(-1)?.[1];
+  inspectDomainFile(conf, xlConfPath).entries.get(key)?.value?.toString();
 
 /** @throws RefusedError if xl.conf has an unusable value that no domain config file or xl option can override */
 export async function assertSupportedXlConf(dom0: HostReader): Promise<void> {

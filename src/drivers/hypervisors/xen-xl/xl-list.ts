@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { LabError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { beingCreatedState } from '../hypervisor-driver.ts';
-import { parseXmList } from '../xen-xm/xm-list.ts';
+import { type DomainRow, parseDomainTable } from '../xen/domain-table.ts';
 
 /** The `xl list -l` fields that lab uses (libxl_types.idl). xl omits fields that have their default value. */
 const longListSchema = z.array(
@@ -38,28 +38,27 @@ export function parseXlLongList(stdout: string) {
 }
 
 /**
- * Parses each domain's state from `xl list`, which uses the same table format as xm. `xl create` keeps a domain
- * paused while building it, so a domain that has never run must not be unpaused.
+ * Parses the table from `xl list`. `xl create` keeps a domain paused while building it, so a domain that has never
+ * run must not be unpaused.
+ * @returns undefined if the output is malformed
  */
-export function parseXlList(stdout: string): ReadonlyMap<string, string> {
-  const neverRan = [...stdout.matchAll(/^(\S+) +\d+ +\d+ +\d+ +--p--- +0\.0$/gm)].map(([, name = '']) => name);
-  return new Map([...parseXmList(stdout), ...neverRan.map((name) => [name, beingCreatedState] as const)]);
-}
+export const parseXlList = (stdout: string): readonly DomainRow[] | undefined =>
+  parseDomainTable(stdout)?.map((row) =>
+    row.flags === '--p---' && row.cpuSeconds === 0 ? { ...row, state: beingCreatedState } : row,
+  );
 
 /**
  * Runs `xl list` and parses its output.
- * @param emptyResult - the result that represents no domains
  * @throws LabError if xl fails, because an empty list would imply that no domains are running
  */
 async function runXlList<T>(
   dom0: HostReader,
   options: readonly string[],
-  parse: (stdout: string) => T | undefined,
-  emptyResult: T,
-) {
+  parse: (stdout: string) => readonly T[] | undefined,
+): Promise<readonly T[]> {
   const { argv, code, stdout, stderr } = await dom0.read(['xl', 'list', ...options]);
   // `lab destroy --name` assumes xl if the saved lab.yaml is gone, even on a dom0 that only has xm.
-  if (code === 127 && (await dom0.read(['which', 'xm'])).code === 0) return emptyResult;
+  if (code === 127 && (await dom0.read(['which', 'xm'])).code === 0) return [];
   const found = code === 0 ? parse(stdout) : undefined;
   if (found !== undefined) return found;
   const reason = stderr.trim() || (code === 0 ? 'cannot parse the output' : `exit code ${code}`);
@@ -70,7 +69,7 @@ async function runXlList<T>(
 }
 
 /** @throws LabError */
-export const readXlDomains = (dom0: HostReader) => runXlList(dom0, ['-l'], parseXlLongList, []);
+export const readXlDomains = (dom0: HostReader) => runXlList(dom0, ['-l'], parseXlLongList);
 
 /** @throws LabError */
-export const readXlDomainStates = (dom0: HostReader) => runXlList(dom0, [], parseXlList, new Map<string, string>());
+export const readXlDomainTable = (dom0: HostReader) => runXlList(dom0, [], parseXlList);

@@ -11,7 +11,7 @@ import { dom0ReachableCheck, ensureDom0Ready, xenHostDefaults } from '../xen/dom
 import { createXenBaseDriver } from '../xen/toolstack.ts';
 import { readInstallerDomain } from './install.ts';
 import { readXendSpareMemoryMiB } from './xend-config.ts';
-import { readXmDomains, readXmDomainSize, readXmDomainStates } from './xm-list.ts';
+import { readXmDomains, readXmDomainTable } from './xm-list.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 
 /** Renders an xm disk specification. `w!` allows multiple writers (the cookbook, Creating virtual machines 5). */
@@ -21,7 +21,7 @@ const baseDriver = createXenBaseDriver({
   program: 'xm',
   start: ({ domainFile }) => ['xm', 'create', domainFile],
   spareMemory: readXendSpareMemoryMiB,
-  states: readXmDomainStates,
+  readTable: readXmDomainTable,
   domains: readXmDomains,
   bootLines: async () => 'bootloader = "/usr/bin/pygrub"',
   disk: renderXmDisk,
@@ -79,7 +79,7 @@ export const xenXmDriver: HypervisorDriver = {
   ensurePackages: requireRpmPackages,
   checks: (lab) => [dom0ReachableCheck(lab), bridgeCheck(lab), guestsRunningCheck(lab, baseDriver)],
   async readRunningHardware(host, { name }) {
-    const size = await readXmDomainSize(host, name);
+    const size = (await readXmDomainTable(host)).find((row) => row.name === name);
     // Same format as `serializeGuestHardware` (hardware.ts). `xm list` does not report NICs or disks.
     return size && `memory=${size.memoryMiB}M vcpus=${size.vcpus}`;
   },

@@ -1,6 +1,6 @@
 import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
-import { readXmDomainSize } from './xm-list.ts';
+import { readXmDomainTable } from './xm-list.ts';
 
 /** Parses dom0-min-mem, in MiB (xend-config.sxp(5)). xend uses the first value, and 0 if there is none. */
 export const parseDom0MinimumMiB = (config: string): number =>
@@ -11,10 +11,8 @@ export const parseDom0MinimumMiB = (config: string): number =>
  * if that is 0 (xend/balloon.py in Xen 3.0.3 and 3.1).
  */
 export async function readXendSpareMemoryMiB(dom0: HostReader): Promise<number> {
-  const [config, size] = await Promise.all([
-    dom0.readFile('/etc/xen/xend-config.sxp'),
-    readXmDomainSize(dom0, 'Domain-0'),
-  ]);
+  const [config, rows] = await Promise.all([dom0.readFile('/etc/xen/xend-config.sxp'), readXmDomainTable(dom0)]);
   const minimumMiB = parseDom0MinimumMiB(decodeText(config) ?? '');
+  const size = rows.find(({ id }) => id === 0);
   return minimumMiB > 0 && size ? Math.max(0, size.memoryMiB - minimumMiB) : 0;
 }

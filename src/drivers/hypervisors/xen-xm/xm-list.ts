@@ -1,64 +1,72 @@
+import { parseXenDisk, resolveDiskPath } from '../../../formats/disk-spec.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import type { DomainIdentity } from '../domains.ts';
+import { parseDomainTable } from '../xen/domain-table.ts';
 
-/**
- * The flags in the State column of `xm list`, in order of precedence. A domain can have several, such as `s` and
- * `c` after a crash.
- */
-const stateFlags = [
-  ['d', 'dying'],
-  ['c', 'crashed'],
-  ['s', 'shutdown'],
-  ['p', 'paused'],
-] as const;
-const header = /^[ \t]*Name[ \t]+ID[ \t]+Mem\S*[ \t]+VCPUs[ \t]+State[ \t]+Time/im;
-/** The columns are name, ID, memory, VCPUs and state. A domain that is off has no ID, so this does not match it. */
-const row = /^[ \t]*(\S+)[ \t]+\d+[ \t]+\d+[ \t]+\d+[ \t]+([rbpscd-]+)[ \t]+\d/gm;
+type SExpression = string | readonly SExpression[];
 
-/**
- * Parses each domain's state from `xm list`. A domain with `r`, `b` or no flags is running: `b` (blocked) only
- * means that it is waiting for an interrupt.
- */
-export function parseXmList(stdout: string): ReadonlyMap<string, string> {
-  // Skips everything above the header.
-  const [, ...table] = stdout.split(header);
-  const parseState = (stateLetters: string) =>
-    stateFlags.find(([letter]) => stateLetters.includes(letter))?.[1] ?? 'running';
-  return new Map([...table.join('').matchAll(row)].map(([, name = '', state = '']) => [name, parseState(state)]));
+/** A parenthesis, a quoted string or an atom. xend quotes any string with a space or a parenthesis in it. */
+const sExpressionToken = /[()]|'((?:[^'\\]|\\[^]?)*)'?|"((?:[^"\\]|\\[^]?)*)"?|[^\s()]+/g;
+
+/** Returns undefined if the parentheses are unbalanced. */
+function parseSExpressions(text: string): readonly SExpression[] | undefined {
+  const open: SExpression[][] = [[]];
+  for (const [token, single, double] of text.matchAll(sExpressionToken)) {
+    if (token === '(') {
+      open.push([]);
+      continue;
+    }
+    const item = token === ')' ? open.pop() : ((single ?? double)?.replace(/\\(["'\\])/g, '$1') ?? token);
+    if (item === undefined || open.length === 0) return undefined;
+    open.at(-1)?.push(item);
+  }
+  return open.length === 1 ? open[0] : undefined;
 }
+
+const listChildren = (list: readonly SExpression[], name?: string) =>
+  list.filter((item) => typeof item !== 'string').filter(([head]) => name === undefined || head === name);
+
+const listValues = (list: readonly SExpression[], name: string) =>
+  listChildren(list, name).flatMap(([, value]) => (typeof value === 'string' ? value : []));
 
 /**
  * Parses `xm list --long`, which prints one S-expression per domain:
- * `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`.
+ * `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) (device (tap (uname tap:aio:PATH) …)))`.
+ * @returns undefined if the output is malformed or lacks even dom0
  */
-export function parseXmLongList(stdout: string): readonly DomainIdentity[] {
-  const domains = stdout.split(/^\(domain\b/m).slice(1);
-  return domains.flatMap((domain) => {
-    const [name, uuid] = ['name', 'uuid'].map((key) => new RegExp(`\\(${key} ([^\\s()]+)\\)`).exec(domain)?.[1]);
-    const macs = [...domain.matchAll(/\(mac ([^\s()]+)\)/g)].map(([, mac = '']) => mac);
-    // A disk is `(uname tap:aio:PATH)`.
-    const disks = [...domain.matchAll(/\(uname '?(?:\w+:)*(\/[^()']+)/g)].map(([, path = '']) => path);
-    return name === undefined ? [] : [{ name, macs, uuid, disks }];
+export function parseXmLongList(stdout: string): readonly DomainIdentity[] | undefined {
+  const domains = listChildren(parseSExpressions(stdout) ?? [], 'domain').map((domain) => {
+    const devices = listChildren(domain, 'device').flatMap((device) => listChildren(device));
+    const listDeviceValues = (name: string) => devices.flatMap((device) => listValues(device, name));
+    return {
+      name: listValues(domain, 'name')[0] ?? '',
+      uuid: listValues(domain, 'uuid')[0],
+      macs: listDeviceValues('mac'),
+      disks: listDeviceValues('uname').flatMap((target) => resolveDiskPath(parseXenDisk(target)) || []),
+    };
   });
+  return domains.length > 0 && domains.every(({ name }) => name !== '') ? domains : undefined;
 }
 
-export const readXmDomains = async (dom0: HostReader) => parseXmLongList(await runXmList(dom0, '--long'));
-export const readXmDomainStates = async (dom0: HostReader) => parseXmList(await runXmList(dom0));
+/** @throws LabError */
+export const readXmDomains = (dom0: HostReader) => runXmList(dom0, ['--long'], parseXmLongList);
 
-/** Reads a running domain's current size. Returns undefined if it is not running. */
-export async function readXmDomainSize(dom0: HostReader, name: string) {
-  // The columns of `xm list` are name, ID, memory in MiB, and VCPUs.
-  const [, memory, vcpus] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(await runXmList(dom0)) ?? [];
-  return memory === undefined ? undefined : { memoryMiB: Number(memory), vcpus: Number(vcpus) };
-}
+/** @throws LabError */
+export const readXmDomainTable = (dom0: HostReader) => runXmList(dom0, [], parseDomainTable);
 
-/** @throws LabError if xm fails, because an empty list would imply that no domains are running */
-async function runXmList(dom0: HostReader, ...options: readonly string[]): Promise<string> {
+/** @throws LabError if xm fails or its output is malformed, because an empty list would imply that nothing runs */
+async function runXmList<T>(
+  dom0: HostReader,
+  options: readonly string[],
+  parse: (stdout: string) => readonly T[] | undefined,
+): Promise<readonly T[]> {
   const { code, stdout, stderr } = await dom0.read(['xm', 'list', ...options]);
   // Exit code 127: xm is not installed. The step that checks the tools reports that.
-  if (code === 0 || code === 127) return stdout;
-  const reason = stderr.trim() || `exit code ${code}`;
+  if (code === 127) return [];
+  const found = code === 0 ? parse(stdout) : undefined;
+  if (found !== undefined) return found;
+  const reason = stderr.trim() || (code === 0 ? 'cannot parse the output' : `exit code ${code}`);
   throw new LabError(
     `on ${dom0.name}: xm list failed: ${reason}`,
     'check that xend is running on the host: service xend status',

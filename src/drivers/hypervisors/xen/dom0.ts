@@ -16,7 +16,7 @@ import type { Task } from '../../../model/step.ts';
 import { chapterIds } from '../../../model/ids.ts';
 import { task } from '../../../steps/task.ts';
 import { unitJournalArgv, diagnoseWith } from '../../../steps/diagnostics.ts';
-import { xenConfigDirectoryPath } from './unmanaged-domains.ts';
+import { xenConfigDirectoryPath } from './domain-configs.ts';
 
 export const xenHostDefaults = {
   name: 'dom0',

@@ -15,21 +15,22 @@ import {
   type UnsupportedSetting,
 } from '../hypervisor-driver.ts';
 import { readXenFreeMemoryMiB, assertNotXenAppliance } from './dom0.ts';
+import { xenConfigDirectoryPath } from './domain-configs.ts';
+import type { DomainRow } from './domain-table.ts';
 import {
   readUnmanagedXenDomains,
   readXenDomainOwner,
   assertNoXenConflicts,
   assertXenDisksUnused,
   type RunningDomainsReader,
-  xenConfigDirectoryPath,
 } from './unmanaged-domains.ts';
 
 /** What differs between xm and its successor xl. */
 export interface XenToolstack extends Pick<DomainOperations, 'spareMemory' | 'startLogArgv'> {
   readonly program: 'xl' | 'xm';
   start(guest: Pick<Guest, 'name' | 'domainFile'>): Argv;
-  /** Reads each running domain's state, by name. */
-  states(host: HostReader): Promise<ReadonlyMap<string, string>>;
+  /** Reads each running domain's ID and state. */
+  readTable(host: HostReader): Promise<readonly DomainRow[]>;
   readonly domains: RunningDomainsReader;
   /** Whether xendomains has saved this guest's memory to a file. Omitted for xm. */
   isSaved?(host: HostReader, guest: Pick<Guest, 'name'>): Promise<boolean>;
@@ -69,12 +70,13 @@ const createDomainOperations = (toolstack: XenToolstack): DomainOperations => ({
   },
   // Xen only lists running domains. A domain that is off exists only as a config file.
   async readState(host, guest) {
-    const [states, file, isSaved] = await Promise.all([
-      toolstack.states(host),
+    const [rows, file, isSaved] = await Promise.all([
+      toolstack.readTable(host),
       host.stat(`${xenConfigDirectoryPath}/${guest.name}`),
       toolstack.isSaved?.(host, guest),
     ]);
-    return states.get(guest.name) ?? (file && (isSaved ? savedToFileState : 'shut off'));
+    const state = rows.find(({ name }) => name === guest.name)?.state;
+    return state ?? (file && (isSaved ? savedToFileState : 'shut off'));
   },
   readOwner: (host, guest) => readXenDomainOwner(host, guest, toolstack.domains),
   assertNoConflicts: (host, lab) => assertNoXenConflicts(host, lab, toolstack),
@@ -111,9 +113,7 @@ export function createXenBaseDriver(toolstack: XenToolstack) {
 
     /** Reads each running domain's first interface, which Xen names `vifID.0`: vif5.0 for domain 5. */
     async readNics(dom0) {
-      const { stdout } = await dom0.read([toolstack.program, 'list']);
-      const rows = stdout.matchAll(/^(\S+)\s+(\d+)\s+\d+\s+\d+\s+[a-z-]/gm);
-      return new Map([...rows].map(([, name = '', id = '']) => [name, [`vif${id}.0`]]));
+      return new Map((await toolstack.readTable(dom0)).map(({ name, id }) => [name, [`vif${id}.0`]]));
     },
 
     async isOff({ on }, lab, guest) {
@@ -134,8 +134,8 @@ export function createXenBaseDriver(toolstack: XenToolstack) {
      * Powers off this lab's domains, including any that are no longer in lab.yaml. Their disks are removed next.
      */
     async planDomainRemoval(host, lab, only) {
-      const [states, others] = await Promise.all([
-        toolstack.states(host),
+      const [rows, others] = await Promise.all([
+        toolstack.readTable(host),
         readUnmanagedXenDomains(host, lab, toolstack.domains),
         assertXenDisksUnused(host, lab, toolstack, 'marked'),
       ]);
@@ -144,7 +144,7 @@ export function createXenBaseDriver(toolstack: XenToolstack) {
       const hasMarker = async (name: string) =>
         (await tool.readOwner(host, { name, domainFile: `${xenConfigDirectoryPath}/${name}` })) === lab.name;
       // Skip names with unusual characters, because the names are used in paths.
-      const running = [...states.keys()].filter((name) => /^[\w.-]+$/.test(name));
+      const running = rows.map(({ name }) => name).filter((name) => /^[\w.-]+$/.test(name));
       const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
       const managed = await filterAsync(names, async (name) => isGuest(name) || hasMarker(name));
       return managed.map((name) =>

@@ -1,30 +1,25 @@
+import { basename } from 'node:path/posix';
 import { type Guest, isDevicePath, type Lab } from '../../../config/lab.ts';
-import { parseDomainXml } from '../../../formats/domain-facts.ts';
+import { inspectDomainFile } from '../../../formats/domain-file.ts';
 import { parseOwnershipMarker } from '../../../formats/ownership-marker.ts';
 import { filterAsync, flatMapAsync } from '../../../util/async-arrays.ts';
 import { decodeText } from '../../../model/change.ts';
-import { UnmanagedObjectError } from '../../../model/errors.ts';
+import { type Diagnostic, formatLocation, UnmanagedObjectError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { readOwnershipXattr } from '../../../steps/ownership.ts';
 import { type DomainIdentity, assertNoDomainConflict } from '../domains.ts';
+import { quoteShellWord } from '../../../util/quote.ts';
+import {
+  domainConfigDirectoryPaths,
+  getXenDomainIdentity,
+  readDomainConfig,
+  xenAutoDirectoryPath,
+} from './domain-configs.ts';
 
 /*
  * Unmanaged domains on a dom0, whether running or only defined in a config file. lab never reuses their names,
  * UUIDs or MAC addresses, and never writes to, boots from or removes their disks.
  */
-
-/**
- * The directory that holds domain config files. It also contains Xen's configuration, examples and lab's backups,
- * which `nonDomainFiles` matches.
- */
-export const xenConfigDirectoryPath = '/etc/xen';
-const nonDomainFiles = /\.(sxp|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|\.?example$|^Default(_|$)/;
-
-/** Matches the backups that editors and users leave in /etc/xen. In auto/, xendomains would start even these. */
-const backupPathPattern = /^\/etc\/xen\/[^/]+([~#]|[._-](bak|backup|old|orig|save|sw[op])[\d._-]*)$/i;
-
-/** Symlinks in auto/ may point anywhere. libvirt's files are read directly, because virsh would start libvirtd. */
-const directories = [xenConfigDirectoryPath, `${xenConfigDirectoryPath}/auto`, '/etc/libvirt/libxl'];
 
 export type RunningDomainsReader<D extends DomainIdentity = DomainIdentity> = (
   dom0: HostReader,
@@ -34,10 +29,6 @@ interface DomainLister {
   readonly program: string;
   readonly domains: RunningDomainsReader;
 }
-
-/** Returns a key's value from a domain config file, if it is a string. */
-const parseStringValue = (text: string, key: string) =>
-  new RegExp(`^\\s*${key}\\s*=\\s*["']([^"']+)`, 'm').exec(text)?.[1];
 
 /**
  * Reads the lab name from the ownership marker in a guest's domain config file. Returns undefined if a domain is
@@ -51,7 +42,8 @@ export async function readXenDomainOwner(
   const [domains, bytes] = await Promise.all([readRunning(dom0), dom0.readFile(domainFile)]);
   const text = decodeText(bytes) ?? '';
   const running = domains.find((domain) => domain.name === name);
-  if (running && running.uuid?.toLowerCase() !== parseStringValue(text, 'uuid')?.toLowerCase()) return undefined;
+  const { uuid } = getXenDomainIdentity(inspectDomainFile(text, domainFile));
+  if (running && running.uuid?.toLowerCase() !== uuid?.toLowerCase()) return undefined;
   return parseOwnershipMarker(text, domainFile)?.lab;
 }
 
@@ -85,6 +77,7 @@ export async function readUnmanagedXenDomains<D extends DomainIdentity>(
 /**
  * Reads all unmanaged domains, running or not. `shown` is the label to use in messages.
  * @param skipped - the paths of domain config files to ignore
+ * @throws UnmanagedObjectError if a config file leaves its domain's disks unknown
  */
 async function readAllUnmanaged(
   dom0: HostReader,
@@ -96,10 +89,21 @@ async function readAllUnmanaged(
     readUnmanagedXenDomains(dom0, lab, domains),
     readDomainConfigs(dom0, lab, skipped),
   ]);
+  for (const { unknownDisks } of inFiles) if (unknownDisks) throw createUnknownDomainError(dom0, unknownDisks, 'disks');
+  const known = { owner: undefined, unknownIdentity: undefined };
   return [
-    ...running.map((domain) => ({ ...domain, owner: undefined, shown: `${domain.name} (running under ${program})` })),
+    ...running.map((domain) => ({ ...domain, ...known, shown: `${domain.name} (running under ${program})` })),
     ...inFiles.map((domain) => ({ ...domain, shown: `${domain.name} in ${domain.path}` })),
   ];
+}
+
+/** Refuses to go on without knowing what a config file claims. */
+function createUnknownDomainError(dom0: HostReader, { place, message, hint }: Diagnostic, resources: string) {
+  const move = `mv -i ${quoteShellWord(place.file)} /root/`;
+  return new UnmanagedObjectError(
+    `cannot tell whether another domain uses this lab's ${resources}: ${formatLocation(place)}: ${message}`,
+    `${hint ?? 'correct the file'}\nif no domain needs the file there, run this on ${dom0.name}: ${move}`,
+  );
 }
 
 /** `lab up` skips these files, because the step that writes them checks who owns them. */
@@ -124,7 +128,11 @@ export async function assertNoXenConflicts(dom0: HostReader, lab: Lab, lister: D
   // Do not skip an adopted guest's file, which must also refer to the guest's disk.
   const skipped = lab.guests.filter(({ name }) => !lab.adopt?.includes(name)).map(({ domainFile }) => domainFile);
   const others = (await readAllUnmanaged(dom0, lab, lister, skipped)).filter((domain) => !isBeingAdopted(lab, domain));
-  for (const domain of others) assertNoDomainConflict(lab, domain, domain.owner, domain.shown);
+  for (const domain of others) {
+    assertNoDomainConflict(lab, domain, domain.owner, domain.shown);
+    if (domain.unknownIdentity)
+      throw createUnknownDomainError(dom0, domain.unknownIdentity, 'guest names, UUIDs or MAC addresses');
+  }
   await assertNotUsedBy(dom0, lab, others, listLabDiskPaths(lab));
 }
 
@@ -160,10 +168,11 @@ const listLabDiskPaths = ({ guests, disks }: Lab): readonly string[] => [
   ...[...disks, ...guests.flatMap((guest) => guest.disks)].map(({ path }) => path),
 ];
 
-/** Canonicalises paths. A logical volume has at least three names, such as /dev/mapper/vg0-molly. */
+/** Canonicalises absolute paths. A logical volume has at least three names, such as /dev/mapper/vg0-molly. */
 async function resolveSymlinks(dom0: HostReader, paths: readonly string[]): Promise<readonly string[]> {
   // One command per path, because readlink(1) on RHEL 5 only accepts one.
-  const read = async (path: string) => (await dom0.read(['readlink', '-m', path])).stdout.replace(/\n$/, '') || path;
+  const read = async (path: string) =>
+    (path.startsWith('/') && (await dom0.read(['readlink', '-m', path])).stdout.replace(/\n$/, '')) || path;
   return Promise.all(paths.map(read));
 }
 
@@ -183,12 +192,17 @@ async function assertNotUsedBy(
     resolveSymlinks(dom0, paths),
     ...others.map(({ disks }) => resolveSymlinks(dom0, disks)),
   ]);
-  for (const [n, { name, shown, path: configPath }] of others.entries()) {
-    const path = paths.find((_, index) => otherDisks[n]?.includes(labDisks[index] ?? ''));
+  for (const [n, { name, shown, disks, path: configPath }] of others.entries()) {
+    // A relative path depends on where the domain is started, so it may be any file of that name.
+    const relativeNames = disks.filter((disk) => !disk.startsWith('/')).map((disk) => basename(disk));
+    const path = paths.find(
+      (candidate, index) =>
+        otherDisks[n]?.includes(labDisks[index] ?? '') || relativeNames.includes(basename(candidate)),
+    );
     if (path === undefined) continue;
     const kind = /\.(kernel|initrd)$/.exec(path)?.[1] ?? 'disk';
     const copyHint = configPath
-      ? `\nif ${configPath} is only a copy, run this on ${dom0.name}: mv -i ${configPath} /root/`
+      ? `\nif ${configPath} is only a copy, run this on ${dom0.name}: mv -i ${quoteShellWord(configPath)} /root/`
       : '';
     throw new UnmanagedObjectError(
       `${kind} ${path} is used by domain ${shown}, which is not part of this lab`,
@@ -200,51 +214,19 @@ async function assertNotUsedBy(
 
 /** Reads the domain config files that do not belong to this lab. */
 async function readDomainConfigs(dom0: HostReader, lab: Lab, skipped: readonly string[]) {
-  const listConfigPaths = async (directory: string) =>
-    ((await dom0.list(directory)) ?? [])
-      .filter((name) => !nonDomainFiles.test(name))
-      .map((name) => `${directory}/${name}`);
-  const all = await flatMapAsync(directories, listConfigPaths);
+  const all = await flatMapAsync(domainConfigDirectoryPaths, async (directory) =>
+    ((await dom0.list(directory)) ?? []).map((name) => `${directory}/${name}`),
+  );
   const paths = all.filter((path) => !skipped.includes(path));
   return flatMapAsync(paths, async (path) => {
-    const [stat, [target = path]] = await Promise.all([
-      dom0.stat(path),
-      resolveSymlinks(dom0, path.includes('/auto/') ? [path] : []),
+    const [config, [target = path]] = await Promise.all([
+      readDomainConfig(dom0, path),
+      resolveSymlinks(dom0, path.startsWith(`${xenAutoDirectoryPath}/`) ? [path] : []),
     ]);
     // A symlink to a guest's config file is not a second domain. That file is checked under its own name.
-    if (target !== path && listGuestConfigPaths(lab).includes(target)) return [];
-    // Domain config files are small, so skip large files.
-    if (stat?.kind !== 'file' || stat.size >= 65_536) return [];
-    const text = decodeText(await dom0.readFile(path)) ?? '';
+    if (config === undefined || (target !== path && listGuestConfigPaths(lab).includes(target))) return [];
     // A symlink in auto/ has the same name as the guest's config file that it points to.
-    const owner = parseOwnershipMarker(text, path.replace('/auto/', '/'))?.lab;
-    const domain = path.startsWith(xenConfigDirectoryPath) ? parseXenDomainIdentity(text) : parseLibvirtIdentity(text);
-    if (domain === undefined || owner === lab.name) return [];
-    // A domain may really be called db-old.
-    const isBackup = backupPathPattern.test(path) && !path.endsWith(`/${domain.name}`);
-    return isBackup ? [] : [{ ...domain, owner, path }];
+    const owner = parseOwnershipMarker(config.text, path.replace('/auto/', '/'))?.lab;
+    return owner === lab.name ? [] : [{ ...config, owner }];
   });
-}
-
-/**
- * Extracts the identity from an unmanaged domain's config file. The file may use any xm or xl syntax, including
- * Python code, so every path in a string is assumed to be a disk.
- * @returns undefined if the text does not describe a domain
- */
-export function parseXenDomainIdentity(text: string): DomainIdentity | undefined {
-  const name = parseStringValue(text, 'name');
-  if (name === undefined) return undefined;
-  const strings = (text.match(/"[^"\n]*"|'[^'\n]*'|#.*/g) ?? []).filter((part) => !part.startsWith('#'));
-  const parts = strings.flatMap((string) => string.slice(1, -1).split(','));
-  const macs = parts.flatMap((part) => /^\s*mac\s*=\s*([\da-f:]+)/i.exec(part)?.[1] ?? []);
-  // xm allows `phy:vg0/mail` for /dev/vg0/mail.
-  const withDev = parts.map((part) => part.trim().replace(/^phy:(?!\/)/, '/dev/'));
-  const disks = withDev.flatMap((part) => /^(?:target=)?(?:\w+:)*(\/.*)/.exec(part)?.[1] ?? []);
-  return { name, uuid: parseStringValue(text, 'uuid'), macs, disks };
-}
-
-function parseLibvirtIdentity(text: string): DomainIdentity | undefined {
-  if (!text.includes('<domain ')) return undefined;
-  const { name, uuid, interfaces, disks } = parseDomainXml(text);
-  return { name, uuid, macs: interfaces.map(({ mac }) => mac), disks: disks.flatMap(({ path }) => path || []) };
 }

@@ -1,15 +1,16 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  parseXmList,
   parseXmLongList,
   readXmDomains,
-  readXmDomainStates,
+  readXmDomainTable,
 } from '../../../../src/drivers/hypervisors/xen-xm/xm-list.ts';
+import { parseDomainTable } from '../../../../src/drivers/hypervisors/xen/domain-table.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
 import { anyCharacter } from '../../../fuzz/any-character.ts';
 
-const parseStates = (stdout: string) => Object.fromEntries(parseXmList(stdout));
+const parseStates = (stdout: string) =>
+  Object.fromEntries(parseDomainTable(stdout)?.map(({ name, state }) => [name, state]) ?? []);
 
 describe('xm list', () => {
   test('parses cookbook-era output', () => {
@@ -55,12 +56,6 @@ off-too                                         256     1     ------       0.0
 `;
     expect(parseStates(stdout)).toEqual({ 'Domain-0': 'running' });
   });
-
-  test('yields nothing for unrecognised output', () => {
-    expect(parseStates('')).toEqual({});
-    expect(parseStates('Error: Unable to connect to xend: Connection refused.')).toEqual({});
-    expect(parseStates('molly 3 256 1 -b---- 1.0')).toEqual({});
-  });
 });
 
 const longListOutput = `(domain
@@ -100,8 +95,17 @@ describe('xm list --long', () => {
     ]);
   });
 
-  test.each(['', 'Error: no', '(domain (domid 1))', '(node (name a))'])('finds no domains in %j', (text) =>
-    expect(parseXmLongList(text)).toEqual([]),
+  test('finds every kind of disk path', () => {
+    const disks = ["'file:/srv/it\\'s (old).img'", 'phy:vg0/mail'].map((path) => `(device (vbd (uname ${path})))`);
+
+    expect(parseXmLongList(`(domain (cpu (name x)) (name 'a b') ${disks.join('')})`)).toMatchObject([
+      { name: 'a b', disks: ["/srv/it's (old).img", '/dev/vg0/mail'] },
+    ]);
+  });
+
+  test.each(['', 'Error: no', '(domain (domid 1))', '(node (name a))', longListOutput.slice(0, -20)])(
+    'rejects malformed output (%#)',
+    (text) => expect(parseXmLongList(text)).toBeUndefined(),
   );
 });
 
@@ -112,17 +116,21 @@ test('never throws on arbitrary input', async () => {
   );
   await fc.assert(
     fc.property(arbitraryText, (text) => {
-      for (const { name } of parseXmLongList(`${text}${longListOutput}`)) expect(typeof name).toBe('string');
-      parseXmList(`Name ID Mem VCPUs State Time(s)\n${text}`);
+      for (const { name } of parseXmLongList(`${text}${longListOutput}`) ?? []) expect(typeof name).toBe('string');
+      parseDomainTable(`Name ID Mem VCPUs State Time(s)\n${text}`);
     }),
     { numRuns: 500 },
   );
 });
 
-test.each([readXmDomains, readXmDomainStates])('an xm failure is not treated as an empty list (%#)', async (list) => {
-  const dom0 = {
-    name: 'dom0',
-    read: async () => ({ code: 1, stdout: '', stderr: 'no xend' }),
-  } as unknown as HostReader;
-  await expect(list(dom0)).rejects.toThrow('on dom0: xm list failed: no xend');
+describe.each([readXmDomains, readXmDomainTable])('not treated as an empty list (%#)', (list) => {
+  test.each([
+    [{ code: 1, stdout: '', stderr: 'no xend' }, 'no xend'],
+    [{ code: 0, stdout: 'Error: Unable to connect to xend', stderr: '' }, 'cannot parse the output'],
+    [{ code: 0, stdout: '', stderr: '' }, 'cannot parse the output'],
+  ])('%j', async (result, reason) => {
+    const dom0 = { name: 'dom0', read: async () => result } as unknown as HostReader;
+
+    await expect(list(dom0)).rejects.toThrow(`on dom0: xm list failed: ${reason}`);
+  });
 });

@@ -1,6 +1,6 @@
 #!/bin/sh
 # A stub for xl and systemctl. $DOM0/domains has one file per domain, named after its ID and containing its name
-# and UUID. Changes are logged to $DOM0/log.
+# and UUID, and optionally its state. Changes are logged to $DOM0/log.
 # The files `immortal`, `xl-fails`, `xl-hangs`, `xl-stops` and `stop-fails` inject failures.
 # The file `starting` is a domain that its unit creates just before stopping.
 cd "$DOM0" || exit
@@ -11,8 +11,8 @@ case "${0##*/} $1" in
     printf 'Name                                        ID   Mem VCPUs\tState\tTime(s)   UUID\tReason-Code\n'
     [ ! -e xl-stops ] || exit 0
     for domain in domains/*; do
-      read -r name uuid < "$domain"
-      printf '%-40s %5d %5d %5d     %s  %8.1f %s        -\n' "$name" "${domain#*/}" 512 1 -b---- 31 "$uuid"
+      read -r name uuid state < "$domain"
+      printf '%-40s %5d %5d %5d     %s  %8.1f %s        -\n' "$name" "${domain#*/}" 512 1 "${state:--b----}" 31 "$uuid"
     done ;;
   'xl destroy')
     echo "destroy $2" >> log
