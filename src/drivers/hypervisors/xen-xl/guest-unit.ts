@@ -2,6 +2,7 @@ import type { ConfigError } from '../../../config/config-errors.ts';
 import type { Guest, Lab } from '../../../config/lab.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import type { CommandChange } from '../../../model/change.ts';
+import { toInlineScript } from '../../../model/sh.ts';
 import checkDiskUnused from './check-disk-unused.py';
 
 /*
@@ -60,7 +61,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=forking
 GuessMainPID=no
-ExecStartPre=python3 -I -c ${quoteUnitArgument(checkDiskUnused)} ${quoteUnitArgument(guest.disk)}
+ExecStartPre=python3 -I -c ${quoteUnitArgument(toInlineScript(checkDiskUnused))} ${quoteUnitArgument(guest.disk)}
 ExecStart=${create.argv.join(' ')}
 ExecStop=-sh -c 'xl list -v ${guest.name} | grep -qi ${guest.uuid} && \\
   (timeout 120 xl shutdown -w -w ${guest.name} || xl destroy ${guest.name})'
