@@ -4,6 +4,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { type RewriteOptions, rewriteDomainFile } from '../../../src/api/rewrite.ts';
 import { InvalidInputError } from '../../../src/model/errors.ts';
 import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { parseWithXl } from '../../formats/parse-with-xl.ts';
 import { libvirtDomains, getCopyOptions, xenDomains } from '../../formats/sample-domains.ts';
 import { ensureImages } from '../images.ts';
 import { installPackages } from '../oci.ts';
@@ -21,15 +22,13 @@ beforeAll(async () => {
 const rewrite = (text: string, options: RewriteOptions) => rewriteDomainFile(text, options, 'web').text;
 
 /** Returns each file's disks as parsed by xl, or null if xl rejects the file. */
-async function parseWithXl(...texts: readonly string[]) {
-  const { stdout } = await execa('python3', [`${import.meta.dirname}/parse-with-xl.py`], {
-    input: JSON.stringify(texts),
-  });
-  return JSON.parse(stdout) as readonly (readonly { readonly path: string; readonly device: string }[] | null)[];
+async function parseDisksWithXl(...texts: readonly string[]) {
+  const configs = await parseWithXl(texts);
+  return configs.map((config) => (config?.disks.every((disk) => disk !== null) ? config.disks : null));
 }
 
 test('xl rejects xm-only syntax, which shows that these tests can fail', async () => {
-  expect(await parseWithXl('disk = [ "/a,xvda,w" ]', 'disk = [ "phy:/a,xvda,w!" ]', 'name = web()')).toEqual([
+  expect(await parseDisksWithXl('disk = [ "/a,xvda,w" ]', 'disk = [ "phy:/a,xvda,w!" ]', 'name = web()')).toEqual([
     null,
     null,
     null,
@@ -40,7 +39,7 @@ test.each(xenDomains)('xl finds the same disks in the copy, except for one path:
   const { text, firstDisk } = domain;
   const options = getCopyOptions(domain);
 
-  const [before, after, annotated] = await parseWithXl(
+  const [before, after, annotated] = await parseDisksWithXl(
     text,
     rewrite(text, options),
     rewrite(text, { ...options, annotate: true }),
@@ -82,7 +81,7 @@ test.each(xenDomains)('xl finds the disk for every --disk syntax: $style', async
     }),
   );
 
-  const parsed = await parseWithXl(...cases.map((testCase) => testCase.text));
+  const parsed = await parseDisksWithXl(...cases.map((testCase) => testCase.text));
 
   expect(cases.length).toBeGreaterThan(forms.length);
   const isFound = (n: number) =>
