@@ -167,6 +167,7 @@ function mergeDisks(requested: ParsedXenDisk, old?: ParsedXenDisk): ParsedXenDis
   const format = resolveFormat(requested, old?.format);
   const listVdevParts = (disk?: ParsedXenDisk) => disk?.parts.filter(({ name }) => name === 'vdev') ?? [];
   const replaced = new Set(requested.parts.map(({ name }) => getSettingName(name)));
+  if (/:(?:cdrom|disk)$/.test(getVdev(requested))) replaced.add('devtype');
   // A block script that located the old disk by name cannot handle a path.
   const isKept = (name: string, disk: ParsedXenDisk) =>
     name === 'script'
@@ -174,7 +175,7 @@ function mergeDisks(requested: ParsedXenDisk, old?: ParsedXenDisk): ParsedXenDis
       : !replaced.has(getSettingName(name));
   const all = [
     ...listVdevParts(requested),
-    ...(requested.isCdrom ? [] : listVdevParts(old)),
+    ...(replaced.has('devtype') ? [] : listVdevParts(old)),
     ...(old ? listXlOnlyParts(old).filter(({ name }) => isKept(name, old)) : []),
     ...listXlOnlyParts(requested),
   ];

@@ -98,6 +98,8 @@ function evaluate(assignments: readonly LiteralAssignment[]): DomainConfigValue 
   if (atoms.some(({ kind }) => kind === 'string')) return text;
   // Python adds numbers, and xl joins their digits.
   if (atoms.length > 1) return undefined;
+  // xl does not read `key += 1` as a number.
+  if (assignments[0]?.operator.text === '+=') return text;
   // 010 is octal. JavaScript reads it as octal only if it is written 0o10.
   const number = /^(?:\d+|0x.+)$/i.test(text) ? Number(text.replace(/^0(?=\d)/, '0o')) : NaN;
   return Number.isSafeInteger(number) ? number : text;

@@ -24,10 +24,14 @@ function getMaxBytes(kind: UserFileKind): number {
   return count * { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 }[unit];
 }
 
+/** Returns the reason, such as `is larger than 1 MiB, …`, if `bytes` exceeds the limit for this kind of file. */
+export const describeExcessSize = (bytes: number, kind: UserFileKind): string | undefined =>
+  bytes > getMaxBytes(kind) ? `is larger than ${sizeLimits[kind].join(' ')}, the limit for ${kind}` : undefined;
+
 /** @throws the result of `createError` if `bytes` exceeds the limit for this kind of file */
 export function assertWithinSizeLimit(bytes: number, kind: UserFileKind, createError: FileErrorFactory): void {
-  if (bytes <= getMaxBytes(kind)) return;
-  throw createError(`is larger than ${sizeLimits[kind].join(' ')}, the limit for ${kind}`);
+  const reason = describeExcessSize(bytes, kind);
+  if (reason !== undefined) throw createError(reason);
 }
 
 /** Runs `read` and converts filesystem errors with `createError`. */

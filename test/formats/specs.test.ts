@@ -85,6 +85,7 @@ describe('--disk', () => {
     ['/a,raw,xvda,rw', '/site=b/b.img,xvda', 'format=raw,vdev=xvda,access=rw,target=/site=b/b.img'],
     ['/a,raw,xvda,rw', 'phy:vg/b,xvda', '/dev/vg/b,raw,xvda,rw'],
     ['/a,raw,xvda,rw', 'iscsi:iqn=b,xvda', 'format=raw,vdev=xvda,access=rw,script=block-iscsi,target=iqn=b'],
+    ['/a,raw,hdc,rw,devtype=disk', '/b,hdc:cdrom,r', '/b,raw,hdc:cdrom,r'],
     ['/a,raw,xvda,rw,discard', '/a,xvda,no-discard', '/a,raw,xvda,rw,no-discard'],
     ['tap:aio:/a,xvda,w!', '/site=b/b.img,xvda', 'tap:aio:/site=b/b.img,xvda,w!'],
   ])('changes %s with %s to %s', (old, spec, expected) => expect(upsert(old, spec)).toEqual([expected]));

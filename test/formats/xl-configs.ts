@@ -12,8 +12,9 @@ const plainPath = oneOf('/dev/vg/a', '/srv/a.img', '/srv/a b#c;d', `/srv/it's "a
 const anyTarget = fc.oneof(plainPath, oneOf('/srv/a=b', '/srv/a,b', 'rbd:pool/a:id=admin', 'rbd:pool/a', 'nbd:h:1'));
 const access = oneOf('w', 'rw', 'r', 'ro');
 const format = oneOf('raw', 'qcow2', 'vhd', 'qed');
+/** Debian 12's libxlutil predates `trusted` and `grant_usage`. */
 const options = fc.shuffledSubarray(
-  ['backendtype=qdisk', 'discard', 'untrusted', 'direct-io-safe', 'devtype=disk', 'colo-port=9000', 'active-disk=/b'],
+  ['backendtype=qdisk', 'discard', 'no-colo', 'direct-io-safe', 'devtype=disk', 'colo-port=9000', 'active-disk=/b'],
   { maxLength: 2 },
 );
 
@@ -58,12 +59,10 @@ const space = oneOf('', ' ', ' ', '  ', '\t');
 const gap = oneOf('', ' ', ' ', '\n  ', ' # a "note", ]\n', '\n\n# name = "x"\n\t');
 
 const quote = (text: fc.Arbitrary<string>) =>
-  fc
-    .tuple(text, oneOf('"', "'"), fc.boolean())
-    .map(([value, mark, escapesBoth]) => {
-      const escaped = value.replace(escapesBoth ? /["'\\]/g : new RegExp(`[${mark}\\\\]`, 'g'), '\\$&');
-      return mark + escaped + mark;
-    });
+  fc.tuple(text, oneOf('"', "'"), fc.boolean()).map(([value, mark, escapesBoth]) => {
+    const escaped = value.replace(escapesBoth ? /["'\\]/g : new RegExp(`[${mark}\\\\]`, 'g'), '\\$&');
+    return mark + escaped + mark;
+  });
 
 const list = (items: fc.Arbitrary<readonly string[]>) =>
   fc.tuple(items, gap, gap, fc.boolean()).map(([all, before, after, hasTrailingComma]) => {
@@ -110,13 +109,15 @@ export const deviceNames = [
 const diskSettings = fc
   .tuple(...deviceNames.map((names) => oneOf(names[0], ...names).chain((name) => quote(diskSpec(name)))))
   .chain((disks) =>
-    fc.tuple(fc.subarray(disks), fc.nat(3)).chain(([used, count]) =>
-      fc.tuple(
-        fc.oneof(oneOf(''), assign('disk', oneOf('[ "/srv/replaced,,xvda" ]'))),
-        assign('disk', list(fc.constant(used.slice(0, count))), oneOf('=')),
-        count < used.length ? assign('disk', list(fc.constant(used.slice(count))), oneOf('+=')) : oneOf(''),
+    fc
+      .tuple(fc.subarray(disks), fc.nat(3))
+      .chain(([used, count]) =>
+        fc.tuple(
+          fc.oneof(oneOf(''), assign('disk', oneOf('[ "/srv/replaced,,xvda" ]'))),
+          assign('disk', list(fc.constant(used.slice(0, count))), oneOf('=')),
+          count < used.length ? assign('disk', list(fc.constant(used.slice(count))), oneOf('+=')) : oneOf(''),
+        ),
       ),
-    ),
   );
 
 const settings = fc.array(setting, { maxLength: 4 });
@@ -134,13 +135,24 @@ export const damagedConfig: fc.Arbitrary<string> = fc
   .tuple(validConfig, fc.noBias(fc.nat()), fc.nat(2), oneOf('', ...Array.from('"\'[],;=+#\n\r a1\u00A0')))
   .map(([config, position, length, inserted]) => {
     const start = position % config.length;
-    return config.slice(0, start) + inserted + config.slice(start + length);
+    // xl overlooks an invalid character if it is the very last one.
+    return `${config.slice(0, start)}${inserted}${config.slice(start + length)}\n`;
   });
 
 /** A file whose `disk` neither xl nor xm can read. */
 export const invalidConfig: fc.Arbitrary<string> = concat(
   validConfig,
   '\ndisk',
-  oneOf(' = [ "/a ]', ' = [ "/a"', ' = "/a" ]', ' = [ , ]', ' =', ' [ "/a" ]', '\u00A0= []', ' = [ /a ]', ' = []; disk += 1'),
+  oneOf(
+    ' = [ "/a ]',
+    ' = [ "/a"',
+    ' = "/a" ]',
+    ' = [ , ]',
+    ' =',
+    ' [ "/a" ]',
+    '\u00A0= []',
+    ' = [ /a ]',
+    ' = []; disk += 1',
+  ),
   '\n',
 );

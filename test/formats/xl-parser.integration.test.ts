@@ -30,7 +30,7 @@ function expectSameValues(text: string, { values, numbers }: XlConfig) {
   for (const [key, theirs] of Object.entries(values)) {
     const value = ours.get(key);
     if (value === undefined && isAmbiguous(text, key)) continue;
-    const expected = typeof value === 'number' ? (numbers[key] ?? Number(theirs)) : flatten(theirs);
+    const expected = typeof value === 'number' ? numbers[key] : flatten(theirs);
     expect(value, `${key} in ${text}`).toEqual(expected);
   }
 }
@@ -68,7 +68,9 @@ test('lab reads the same values and disks as xl, also with CR LF line endings', 
 });
 
 test('lab reads a damaged file as xl does, if xl accepts it', async () => {
-  const accepted = (await parseAll(await sample(damagedConfig, 2000))).flatMap(({ text, xl }) => (xl ? { text, xl } : []));
+  const accepted = (await parseAll(await sample(damagedConfig, 2000))).flatMap(({ text, xl }) =>
+    xl ? { text, xl } : [],
+  );
 
   expect(accepted.length).toBeGreaterThan(500);
   for (const { text, xl } of accepted) expectSameValues(text, xl);

@@ -5,7 +5,7 @@ import { type InspectedDomainFile, inspectDomainFile } from '../../../formats/do
 import { parseKeyValueList } from '../../../formats/vif-spec.ts';
 import { type Diagnostic, InvalidInputError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
-import { decodeUserText, sizeLimitsMiB } from '../../../util/user-files.ts';
+import { decodeUserText, describeExcessSize } from '../../../util/user-files.ts';
 import type { DomainIdentity } from '../domains.ts';
 
 /*
@@ -167,11 +167,10 @@ export async function readDomainConfig(dom0: HostReader, path: string): Promise<
   if (isLibvirt ? !path.endsWith('.xml') : labFileName.test(basename(path))) return undefined;
   const stat = await dom0.stat(path);
   if (stat?.kind !== 'file') return undefined;
-  const limitMiB = sizeLimitsMiB['a domain file'];
-  if (stat.size > limitMiB * 1024 ** 2) {
+  const message = describeExcessSize(stat.size, 'a domain file');
+  if (message !== undefined) {
     const isSpare = [copyName, otherFormatName].some((pattern) => isNamedLike(pattern, path));
     if (isSpare || (await isBinaryFile(dom0, path))) return undefined;
-    const message = `is larger than ${limitMiB} MiB, the limit for a domain file`;
     return createUnreadableConfig(path, '', { place: { file: path }, message });
   }
   const bytes = await dom0.readFile(path);
