@@ -11,7 +11,7 @@ import type {
   CommandResult,
   CommandOptions,
 } from '../model/host.ts';
-import { sh } from '../model/sh.ts';
+import { sh, unsafePathExitCode } from '../model/sh.ts';
 import { assertExited, assertSucceeded, runToExit } from '../util/run-or-throw.ts';
 import type { HostChannel } from './channel.ts';
 import { repeatReadIfKilled } from './killed-reads.ts';
@@ -44,9 +44,6 @@ interface PendingRead extends Pick<scripts.Scriptlet<unknown>, 'text' | 'joint'>
 
 /** If a batch of reads takes longer than this, the connection is considered lost. */
 const batchTimeoutMs = 180_000;
-
-/** The exit code of write-file.sh if another user could redirect the path. */
-export const unsafePathExitCode = 46;
 
 /**
  * Yields a stream's chunks. Errors are recorded in `failures` because the consumer may not notice the truncation.

@@ -24,3 +24,6 @@ export function describeCommand(argv: readonly string[]): string {
   const words = argv.map((word) => /^# (\S+\.(?:sh|pl|py))\n/.exec(word)?.[1] ?? word);
   return words.join(' ').replaceAll(/\bsh -c (\S+\.sh) sh\b/g, '$1');
 }
+
+/** The exit code of a script that refuses a path because another user could redirect it. */
+export const unsafePathExitCode = 46;

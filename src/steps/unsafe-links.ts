@@ -1,7 +1,6 @@
-import { unsafePathExitCode } from '../hosts/shell-host.ts';
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
-import { sh } from '../model/sh.ts';
+import { sh, unsafePathExitCode } from '../model/sh.ts';
 import { assertSucceeded } from '../util/run-or-throw.ts';
 import checkLinksScript from './check-links.sh';
 import { splitIntoArgBatches } from './trees/read-tree.ts';

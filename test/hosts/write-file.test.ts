@@ -1,8 +1,8 @@
 import * as fs from 'node:fs';
 import { execa } from 'execa';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { unsafePathExitCode } from '../../src/hosts/shell-host.ts';
 import writeScript from '../../src/hosts/write-file.sh';
+import { unsafePathExitCode } from '../../src/model/sh.ts';
 import { useWriteFixture } from './write-fixture.ts';
 
 /* Runs the real write script against links and directories that an attacker has planted at the destination. */
