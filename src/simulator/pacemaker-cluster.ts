@@ -77,6 +77,7 @@ export class PacemakerCluster {
    * dom0 responds to its monitor operation; other agents always start. Nothing starts without quorum.
    */
   listResources(): readonly ResourceStatus[] {
+    const bans = Map.groupBy(this.listBans(), ({ rsc }) => rsc);
     return this.cib.findAll('primitive').flatMap((primitive): readonly ResourceStatus[] => {
       const id = primitive.attributes.id ?? '';
       const agent = getAgent(primitive);
@@ -84,7 +85,7 @@ export class PacemakerCluster {
       if (clone !== undefined) return this.#listCloneInstances(id, clone, agent, primitive);
       const candidate =
         this.quorate && this.isSettled
-          ? this.listOnlineNodes().find((node) => !this.isBanned(id, this.getNodeName(node)))
+          ? this.listOnlineNodes().find((node) => !bans.get(id)?.some((ban) => ban.node === this.getNodeName(node)))
           : undefined;
       const canStart =
         candidate !== undefined &&
