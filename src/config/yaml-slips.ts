@@ -29,6 +29,7 @@ export const describeMissingSpace = (text: string): string | undefined =>
 
 /** Suggests the usual cause of a syntax error in a line. */
 export function suggestSyntaxFix(code: YAMLError['code'], line: string): string | undefined {
+  if (line.startsWith('```')) return 'remove the Markdown code fence (```) around the YAML';
   if (code === 'BLOCK_AS_IMPLICIT_KEY' && /: .*: /.test(line)) return `if a value contains ": ", ${quoteValueHint}`;
   if (code === 'MULTILINE_IMPLICIT_KEY' || code === 'MISSING_CHAR') return describeMissingSpace(line);
   // For example, `- [ -d /srv ] || mkdir /srv`.

@@ -93,6 +93,7 @@ test.each([
   ['cluster:\n  rejoin: echo a: b', /if a value contains ": ", put the whole value in single quotes/],
   ['setup:\n  run:\n    - [ -d /a ] || mkdir /a', /if the value is text that starts with \[, put the whole value/],
   ['guests: { a: { <<: 5 } }', /a merge key \(<<\) requires a mapping/],
+  ['```yaml\nname: shop\n```', /remove the Markdown code fence/],
   ['name: 2027', /found the number 2027, expected a name of .*, in quotes/],
   ['fencing: { options: { a: "b\\naction=off" } }', /1:26: fencing.options.a: a fence option cannot contain a line/],
   [`setup: { run: [${'a'.repeat(32_769)}] }`, /expected a command of up to 32768 characters/],

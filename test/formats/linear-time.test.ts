@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import { formatFileDiff } from '../../src/formats/change-output.ts';
 import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { parseYamlSource } from '../../src/config/yaml-source.ts';
+import { listResourceFilePackages } from '../../src/drivers/clusters/pacemaker/resource-file-format.ts';
+import { parseScriptFenceDevices } from '../../src/drivers/clusters/pacemaker/user-fence-devices.ts';
+import { listVirtualIps } from '../../src/drivers/clusters/pacemaker/virtual-ips.ts';
 import { parseLvmRootOffset } from '../../src/facts/image-root.ts';
 import { findUserAppendedText, renderMarkerLine, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
 import { redactSecrets } from '../../src/model/redact.ts';
@@ -11,6 +15,10 @@ import { redactSecrets } from '../../src/model/redact.ts';
 
 const group = 'VolGroup00 {\nseqno = 1\nextent_size = 65536\npe_start = 2048\nlogical_volumes {\nroot {\nsegment1 {\n';
 const marker = addMarkerChecksum(`${renderMarkerLine('lolcats')}\n`);
+
+function scanResourceFile(text: string): undefined {
+  for (const scan of [listResourceFilePackages, listVirtualIps, parseScriptFenceDevices]) scan(text);
+}
 
 test.each<readonly [string, string, string, (text: string) => unknown]>([
   ['LVM metadata', group, 'stripe_count = 1 ', parseLvmRootOffset],
@@ -32,6 +40,10 @@ test.each<readonly [string, string, string, (text: string) => unknown]>([
   ...['password=', 'a:', '"', 'mysql ', 'echo ', '://a:', '<nvpair '].map(
     (text) => [`the secrets in "${text}"`, 'password: a ', text, (log: string) => void redactSecrets(log)] as const,
   ),
+  ...['<!--', '<primitive ', 'IPaddr2 ', 'stonith create a b ', '@'].map(
+    (repeated) => [`a resource file of "${repeated}"`, '', repeated, scanResourceFile] as const,
+  ),
+  ['aliases in lab.yaml', 'a: &a 1\nb:\n', '- *a\n', (text: string) => void parseYamlSource(text, 'f')],
 ])('parses %s in linear time', (_, prefix, repeated, parse) => {
   const times = [8, 256].map((kibibytes) => {
     const text = prefix + repeated.repeat((kibibytes * 1024) / repeated.length);

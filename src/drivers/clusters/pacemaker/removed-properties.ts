@@ -2,7 +2,7 @@ import { type Element, getChildElements } from '../../../formats/xml.ts';
 import { type Diagnostic, InvalidInputError, type SourceLocation } from '../../../model/errors.ts';
 import { createLocator } from '../../../util/locator.ts';
 import { listSelfAndDescendants } from './cib.ts';
-import { listLogicalLines, normalizeCommand } from './resource-script.ts';
+import { listCommandLines } from './resource-script.ts';
 
 /*
  * The cluster properties of Pacemaker 1 that the schema of Pacemaker 2 rejects (options-3.9.rng), and what replaces
@@ -76,19 +76,16 @@ export function listRemovedXmlProperties(configuration: Element, text: string, f
  * @throws InvalidInputError at the line of each removed property
  */
 export function assertNoRemovedProperties(script: string, file: string, isCrmSyntax: boolean): void {
-  const lines = script.split('\n');
-  const diagnostics = listLogicalLines(script)
-    .filter(({ text }) => /^(crm |pcs )?(configure )?property /.test(normalizeCommand(text)))
-    .filter(({ first }) => isCrmSyntax || /^\S/.test(lines[first - 1] ?? ''))
-    .flatMap(({ first, last }) =>
-      lines.slice(first - 1, last).flatMap((line, n) => {
-        const pairs = line.replace(/(^|\s)#.*/, '').matchAll(/(?<![\w-])([\w-]+)=(?:"([^"]*)"|'([^']*)'|([^\s;'"]*))/g);
-        return [...pairs].flatMap(([, name = '', double, single, bare]) => {
-          const value = double ?? single ?? bare;
-          // An empty value removes the property.
-          return value ? diagnose(name, value, { file, line: first + n }) : [];
-        });
-      }),
-    );
+  const setsProperties = (command: string, isIndented: boolean) =>
+    /^(crm |pcs )?(configure )?property /.test(command) && (isCrmSyntax || !isIndented);
+  const diagnostics = listCommandLines(script, setsProperties).flatMap(({ line, text }) =>
+    [...text.matchAll(/(?<![\w-])([\w-]+)=(?:"([^"]*)"|'([^']*)'|([^\s;'"]*))/g)].flatMap(
+      ([, name = '', double, single, bare]) => {
+        const value = double ?? single ?? bare;
+        // An empty value removes the property.
+        return value ? diagnose(name, value, { file, line }) : [];
+      },
+    ),
+  );
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
 }

@@ -1,4 +1,3 @@
-import { describeLookalike } from '../../../config/yaml-slips.ts';
 import { InvalidInputError, invalidInput, getLocationAtOffset } from '../../../model/errors.ts';
 
 /** The format of a resource file. `program` starts with a shebang, and `sh` is anything else: see `assertIsScript`. */
@@ -78,8 +77,7 @@ export function assertIsScript(text: string, file: string, installed: readonly s
   throw refuse(
     start,
     'unknown format: expected CIB XML, crm configuration syntax, or a script of commands such as pcs and crm',
-    describeLookalike(code.slice(start).split('\n', 1).join('')) ??
-      'remove any shell prompts and other output; if the file is a script, add this first line: #!/bin/sh -e',
+    'remove any shell prompts and other output; if the file is a script, add this first line: #!/bin/sh -e',
   );
 }
 

@@ -9,7 +9,10 @@ import { type UserFenceDevice, parseScriptFenceDevices, listFenceTargets } from 
  */
 export const getResourceFileText = ({ resources }: Lab): string => resources?.text() ?? '';
 
-const stripComments = (text: string) => text.replace(/<!--[^]*?-->|^[ \t]*#.*/gm, '');
+/** Matches comments in XML, in crm syntax and in scripts. Stopping at the next `<!--` keeps the search linear. */
+export const commentPattern = /<!--(?:(?!<!--)[^])*?-->|^[ \t]*#.*/gm;
+
+const stripComments = (text: string) => text.replace(commentPattern, '');
 
 /** Whether a setting appears in the user's file, outside comments. */
 export const isMentionedInResourceFile = (lab: Lab, setting: string): boolean =>
@@ -21,7 +24,7 @@ export const isMentionedInResourceFile = (lab: Lab, setting: string): boolean =>
 export function listUserResourceIds(lab: Lab): readonly string[] {
   const text = stripComments(getResourceFileText(lab));
   if (text.includes(fencingChecksumProperty)) return [];
-  const inXml = /<(?:primitive|group|clone|master|bundle)\s[^>]*?\bid=["']([^"']+)/g;
+  const inXml = /<(?:primitive|group|clone|master|bundle)\s[^<>]*?\bid=["']([^"']+)/g;
   const inCommands = /\b(?:primitive|(?:resource|stonith)\s+create)\s+([\w.-]+)\s/g;
   return [...text.matchAll(inXml), ...text.matchAll(inCommands)].map(([, id = '']) => id);
 }

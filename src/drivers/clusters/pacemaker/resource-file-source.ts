@@ -16,7 +16,7 @@ import { detectResourceFileFormat, assertHasCommands, assertIsScript } from './r
 import { assertNoRemovedProperties } from './removed-properties.ts';
 import { type ReplacedDevicesSummary, summarizeReplacedDevices } from './replaced-devices.ts';
 import runOnCibCopyScript from './run-on-cib-copy.sh';
-import { prepareScriptLaunch } from './resource-script.ts';
+import { assertNoJoinedArguments, prepareScriptLaunch } from './resource-script.ts';
 import { validateScriptRun } from './script-log.ts';
 import scriptTraps from './script-traps.bash';
 import standIn from './stand-in.sh';
@@ -124,13 +124,11 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const { fencing } = lab;
   const { setup } = getPrimaryGuest(lab);
   assertHasCommands(text, file);
-  if (format === 'sh')
-    assertIsScript(
-      text,
-      file,
-      setup?.files.map(({ to }) => basename(to)),
-    );
-  assertNoRemovedProperties(text, file, format === 'crm-show' || format === 'crm-shell');
+  const isCrmSyntax = format === 'crm-show' || format === 'crm-shell';
+  const installed = setup?.files.map(({ to }) => basename(to));
+  assertNoJoinedArguments(text, file, isCrmSyntax);
+  if (format === 'sh') assertIsScript(text, file, installed);
+  assertNoRemovedProperties(text, file, isCrmSyntax);
   if (!fencing.replace) assertNoExternalDevices(lab, text);
   // crm would duplicate the nodes if their IDs in the file differ from those in the scratch CIB.
   const copy = renderScratchCib(lab, agents, format === 'crm-show' && /^node\s/m.test(text) ? [] : lab.guests);

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { InvalidInputError } from '../../../model/errors.ts';
 import { parseShebangInterpreter } from '../../../util/user-program.ts';
 import { detectResourceFileFormat } from './resource-file-format.ts';
 
@@ -9,9 +10,11 @@ export interface LogicalLine {
   readonly text: string;
 }
 
+const stripComments = (script: string) => script.replace(/(^|[ \t])#.*/gm, '');
+
 /** Splits a script into logical lines, without comments or blank lines. */
 export function listLogicalLines(script: string): readonly LogicalLine[] {
-  const code = script.replace(/(^|[ \t])#.*/gm, '');
+  const code = stripComments(script);
   let last = 0;
   return code.split(/\n(?<!(?:\\|\| *|&& *)\n)/).flatMap((lines) => {
     const first = last + 1;
@@ -19,6 +22,17 @@ export function listLogicalLines(script: string): readonly LogicalLine[] {
     const text = lines.replace(/(\\\n|\s)+/g, ' ').trim();
     return text === '' ? [] : { first, last, text };
   });
+}
+
+/** Lists the physical lines of the selected logical lines, without comments. Line numbers are 1-based. */
+export function listCommandLines(
+  script: string,
+  isSelected: (command: string, isIndented: boolean) => boolean,
+): readonly { readonly line: number; readonly text: string }[] {
+  const lines = stripComments(script).split('\n');
+  return listLogicalLines(script)
+    .filter(({ first, text }) => isSelected(normalizeCommand(text), /^\s/.test(lines[first - 1] ?? '')))
+    .flatMap(({ first, last }) => lines.slice(first - 1, last).map((text, n) => ({ line: first + n, text })));
 }
 
 /** Strips sudo, the program's directory and, for pcs and crm, the options, so that subcommands can be matched. */
@@ -82,4 +96,19 @@ export function prepareScriptLaunch(text: string): ScriptLaunch {
       .filter(isQueryLine)
       .flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, n) => first + n)),
   };
+}
+
+/**
+ * Rejects a pcs or crm command with an unquoted no-break space, as pasted from a web page. It would join two arguments
+ * into one value.
+ * @throws InvalidInputError
+ */
+export function assertNoJoinedArguments(script: string, file: string, isCrmSyntax: boolean): void {
+  const lines = listCommandLines(script, (command) => isCrmSyntax || /^(pcs|crm) /.test(command));
+  const diagnostics = lines.flatMap(({ line, text }) => {
+    const index = text.replace(/'[^']*'|"[^"]*"/g, (quoted) => ' '.repeat(quoted.length)).search(/[\u00A0\u202F]/);
+    const hint = 'replace it with an ordinary space, or put the value in quotes';
+    return index < 0 ? [] : { place: { file, line, column: index + 1 }, message: 'found a no-break space', hint };
+  });
+  if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
 }

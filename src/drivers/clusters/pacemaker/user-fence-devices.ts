@@ -84,10 +84,15 @@ export function isDeviceReplaced(lab: Lab, agents: readonly FenceAgent[], device
   return addresses.some((address) => isInLabSubnet(lab, address) && !occupied.includes(address));
 }
 
-const findById = (root: Element, name: string, id?: string) =>
-  id === undefined
-    ? undefined
-    : listSelfAndDescendants(root).find((item) => item.name === name && item.attributes.id === id);
+/** Each configuration's elements by name and ID, because every resource may refer to a template. */
+const indexes = new WeakMap<Element, ReadonlyMap<string, Element>>();
+
+function findById(root: Element, name: string, id?: string): Element | undefined {
+  if (id === undefined) return undefined;
+  const toEntry = (item: Element) => [`${item.name} ${item.attributes.id ?? ''}`, item] as const;
+  const buildIndex = () => new Map(listSelfAndDescendants(root).toReversed().map(toEntry));
+  return indexes.getOrInsertComputed(root, buildIndex).get(`${name} ${id}`);
+}
 
 /** Returns the element that `id-ref` points to, falling back to the element itself. */
 const resolveReference = (root: Element, item: Element) => findById(root, item.name, item.attributes['id-ref']) ?? item;
@@ -153,6 +158,9 @@ const deviceCommandPatterns = [
   /\b(?:primitive|rsc_template)\s+(?<id>\S+)\s+stonith::?(?<agent>[^\s;]+)/g,
 ];
 
+/** Matches a fence device in XML whose quotes have been removed. */
+const xmlDevicePattern = /<(primitive|template)\s(?=[^<>]*class= *stonith)[^<>]*?(\/>|>(?:(?!<\1\s)[^])*?<\/\1>)/g;
+
 /**
  * Finds the fence devices defined in a `pcs`, `crm` or `cibadmin` script. Variables are treated as unknown values.
  * Devices that the script generates or loads from another file are not detected.
@@ -162,24 +170,22 @@ export function parseScriptFenceDevices(script: string): readonly UserFenceDevic
   // Put each command on one line and remove quotes, preserving all offsets.
   const text = script.replace(/^[ \t]*#.*|\\\r?\n|\\?["']/gm, blank);
   const inCommands = deviceCommandPatterns.flatMap((pattern) =>
-    [...text.matchAll(pattern)].map(({ index: start, groups: { id = '', agent = '' } = {} }) => {
-      const [command = ''] = text.slice(start).split(/\n|;\s|&&|\|\|/, 1);
-      const options = [...command.matchAll(/([\w-]+)= ?([^\s;]*)/g)].map(
+    [...text.matchAll(pattern)].map(({ index: start, groups: { id = '', agent = '' } = {} }, n, all) => {
+      const [command = ''] = text.slice(start, all[n + 1]?.index).split(/\n|;\s|&&|\|\|/, 1);
+      const options = [...command.matchAll(/(?<![\w-])([\w-]+)= ?([^\s;]*)/g)].map(
         ([, name = '', value = '']): FenceOptionEntry => [name, value],
       );
       return { id, agent, options, start };
     }),
   );
   const attribute = (tag: string, name: string) => new RegExp(`\\s${name}= *([^\\s>]*)`).exec(tag)?.[1] ?? '';
-  const inXml = [...text.matchAll(/<(primitive|template)\s[^>]*class= *stonith[^>]*?(\/>|>[^]*?<\/\1>)/g)].map(
-    ({ 0: xml, index: start }) => {
-      const options = (xml.match(/<nvpair[^>]*>/g) ?? []).map((tag): FenceOptionEntry => [
-        attribute(tag, 'name'),
-        attribute(tag, 'value'),
-      ]);
-      return { id: attribute(xml, 'id'), agent: attribute(xml, 'type'), options, start };
-    },
-  );
+  const inXml = [...text.matchAll(xmlDevicePattern)].map(({ 0: xml, index: start }) => {
+    const options = (xml.match(/<nvpair[^<>]*>/g) ?? []).map((tag): FenceOptionEntry => [
+      attribute(tag, 'name'),
+      attribute(tag, 'value'),
+    ]);
+    return { id: attribute(xml, 'id'), agent: attribute(xml, 'type'), options, start };
+  });
   return [...inCommands, ...inXml];
 }
 

@@ -167,3 +167,9 @@ test.each([
 ])('%j sets no removed property', (text) => {
   expect(() => load(text)).not.toThrow();
 });
+
+test('a no-break space between arguments is named, but is kept in quotes and comments', () => {
+  expect(() => load('pcs resource create d Dummy \\\n  a=1\u00A0b=2')).toThrow('own:2:6: found a no-break space');
+  expect(() => load('primitive\u00A0d Dummy')).toThrow('own:1:10: found a no-break space');
+  expect(() => load('pcs resource create d Dummy a="1\u00A0km" # 2\u00A0km')).not.toThrow();
+});
