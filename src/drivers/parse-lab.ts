@@ -49,6 +49,9 @@ const listLabNames = ({ name, hosts, guests }: Pick<Lab, 'name' | 'hosts' | 'gue
   ...guests.flatMap((guest) => [guest.name, guest.address]),
 ];
 
+const listStateDirectories = ({ directory }: LabConfig): readonly string[] =>
+  directory ? ['state/lab', 'cache/lab'].map((name) => resolve(directory, name)) : [];
+
 /**
  * Loads lab.yaml in two phases. This function parses the text, and the function it returns builds the lab. In
  * between, callers can inspect the host, whose state also affects the result.
@@ -69,10 +72,7 @@ export function createLabResolver(
   const { disabledServices, virtualIps, ...config } = parseConfig(source, file);
   registerLabSecrets(config, file);
   const [network, ...otherNetworks] = resolveNetworkSpecs(config);
-  const stateDirectories = config.directory
-    ? ['state/lab', 'cache/lab'].map((name) => resolve(config.directory ?? '', name))
-    : [];
-  const local = createLocalFileResolver(file, source, [...excludedDirectories, ...stateDirectories]);
+  const local = createLocalFileResolver(file, source, [...excludedDirectories, ...listStateDirectories(config)]);
   return (discovered = {}) => {
     const { existing = new Map(), name = config.name } = discovered;
     const drivers = applyDriverDefaults(

@@ -119,7 +119,8 @@ describe('an invalid value', () => {
     [
       `${guests}name: 42`,
       [
-        'lab.yaml:2:7: name: found the number 42, expected a name of 1 to 32 letters, digits, underscores or hyphens, in quotes',
+        'lab.yaml:2:7: name: found the number 42, ' +
+          'expected a name of 1 to 32 letters, digits, underscores or hyphens, in quotes',
       ],
     ],
     [

@@ -37,9 +37,11 @@ const shellWord = /^(?:[a-z_][\w.+-]*(?:[ \t\n;&|<>]|$)|\w+(?:\+?=| ?\(\))|[\w.~
 /** Matches a program that can edit the CIB, also in a variable's value or behind a wrapper such as sudo. */
 const clusterTool = /(?<![\w.-])(?:pcs|crm|cibadmin|crm_[a-z]+|stonith_admin|attrd_updater)["'}]?(?![^\s;)`])/;
 
+const commandStart = /(?:^|[;&|({]|\b(?:then|do|else|sudo) )[ \t]*/.source;
+const interpreter = /(?:\.|source|exec|eval|env|xargs|make|(?:ba|da)?sh|python3?|perl|ruby)\s/.source;
+const pathOrVariable = /["']?(?:\.{0,2}\/|~\/|\$)\S/.source;
 /** Matches a command that runs code from another file, which may call such a program. */
-const otherCode =
-  /(?:^|[;&|({]|\b(?:then|do|else|sudo) )[ \t]*(?:(?:\.|source|exec|eval|env|xargs|make|(?:ba|da)?sh|python3?|perl|ruby)\s|["']?(?:\.{0,2}\/|~\/|\$)\S)/m;
+const otherCode = new RegExp(`${commandStart}(?:${interpreter}|${pathOrVariable})`, 'm');
 
 const exportHint =
   'on a node in the original cluster, run: pcs cluster cib > resources.xml\n' +

@@ -73,6 +73,9 @@ function getReservedIds(lab: Lab, agents: readonly FenceAgent[]): ReadonlyMap<st
   return hints;
 }
 
+const isUnknownNode = (lab: Lab, { name, attributes: { type, uname } }: Element): boolean =>
+  name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
+
 /** Whether a property would break this lab's cluster. */
 function isIncompatibleProperty(lab: Lab, name: string, value: string | undefined): boolean {
   // This property makes Pacemaker exit on any node that is not running sbd.
@@ -94,9 +97,9 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const file = getResourceFileName(lab);
   const root = parseUserConfiguration(text, file);
   const all = listSelfAndDescendants(root);
-  const isUnknownNode = ({ name, attributes: { type, uname } }: Element) =>
-    name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
-  const unknownNodes = new Set(all.filter(isUnknownNode).map(({ attributes }) => attributes.uname));
+  const unknownNodes = new Set(
+    all.filter((item) => isUnknownNode(lab, item)).map(({ attributes }) => attributes.uname),
+  );
   const propertyElements = new Set(getChildElements(root, 'crm_config').flatMap(listSelfAndDescendants));
   const managedIds = new Set(listExportedManagedIds(root));
   const reservedIds = getReservedIds(lab, agents);
@@ -108,7 +111,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const render = (item: Element): string | undefined => {
     const { id = '', name = '', value } = item.attributes;
     const isGenerated = generatedProperties.test(name) && propertyElements.has(item);
-    if (isUnknownNode(item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
+    if (isUnknownNode(lab, item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
     if (isIncompatibleProperty(lab, name, value)) return undefined;
     const addError = (message: string, hint?: string) =>
       diagnostics.push({
