@@ -63,7 +63,7 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
 
 function parseParts(text: string): readonly XenDiskParameter[] {
   // The value of `target=` is the rest of the text, so that a path may contain commas.
-  const targetIndex = text.search(/(?<=^|,)[ \t]*target=/);
+  const targetIndex = text.search(/(?<=^|,)\s*target=/);
   const texts =
     targetIndex < 0
       ? text.split(',')

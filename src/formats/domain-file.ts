@@ -220,7 +220,7 @@ export function editDomainFile(
         const inPlace = annotate ? undefined : editListInPlace(text, assignment, part, file, lineBreak);
         const rendered = () => renderValue(part, file, text.slice(start, end)).replaceAll('\n', lineBreak);
         // A list that is written anew loses its comments, so they move above the assignment.
-        const moved = () => line.comments.filter((comment) => comment.start > start && comment.start < end);
+        const moved = () => splitDomainFile(text.slice(start, end)).lines.flatMap((literal) => literal.comments);
         const above = comments.getOrInsertComputed(line, () =>
           annotate ? text.slice(line.start, line.end).split(/\r?\n/).map(commentOut) : [],
         );

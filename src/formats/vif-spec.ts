@@ -44,7 +44,7 @@ export function updateKeyValueList(text: string, values: Readonly<Record<string,
   });
   const existing = parseKeyValueList(text);
   const added = Object.entries(values).filter(([key, value]) => value && !Object.hasOwn(existing, key));
-  return [...kept, ...added.map(([key, value]) => (vifFlags.includes(key) ? key : `${key}=${value}`))].join(',');
+  return [...kept, ...added.map(([key, value = '']) => (vifFlags.includes(key) ? key : `${key}=${value}`))].join(',');
 }
 
 /**

@@ -33,6 +33,7 @@ describe('a disk', () => {
     [',raw,xvda,rw,target=/a=b,', { ...defaults, path: '/a=b', device: 'xvda' }],
     ['vdev=xvda,target=nbd:store:10809', { ...defaults, path: 'nbd:store:10809', device: 'xvda' }],
     ['/a,raw,xvda,cdrom,devtype=disk', { ...defaults, path: '/a', device: 'xvda' }],
+    ['vdev=xvda,\ntarget=/a,b', { ...defaults, path: '/a,b', device: 'xvda' }],
     ['vdev=xvda,grant_usage=1,target=/a', { ...defaults, path: '/a', device: 'xvda' }],
     [
       'vdev=xvda,colo,colo-host=h,colo-port=9000,colo-export=e,active-disk=/b,hidden-disk=/c,target=/a',

@@ -140,7 +140,7 @@ export const damagedConfig: fc.Arbitrary<string> = fc
   });
 
 /** A file whose `disk` neither xl nor xm can read. */
-export const invalidConfig: fc.Arbitrary<string> = concat(
+export const invalidConfig = concat(
   validConfig,
   '\ndisk',
   oneOf(

@@ -3,6 +3,7 @@ import type { Guest, Lab } from '../../../config/lab.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import type { CommandChange } from '../../../model/change.ts';
 import { toInlineScript } from '../../../model/sh.ts';
+import { joinWithAnd } from '../../../util/text.ts';
 import checkDiskUnused from './check-disk-unused.py';
 
 /*
@@ -18,11 +19,11 @@ export const getXlGuestUnitName = ({ name }: Pick<Guest, 'name'>): string => `la
 
 /** Finds the guests that would share a unit, such as db.a and db_a. */
 export const findUnitNameClashes = ({ guests }: Lab): readonly ConfigError[] =>
-  [...Map.groupBy(guests, getXlGuestUnitName)].flatMap(([unit, [first, ...others]]) =>
-    others.map(({ name }) => ({
+  [...Map.groupBy(guests, getXlGuestUnitName)].flatMap(([unit, sharing]) =>
+    sharing.slice(1).map(({ name }) => ({
       path: ['guests', name],
       at: 'key',
-      message: `${first?.name} and ${name} would share the systemd unit ${unit}`,
+      message: `${joinWithAnd(sharing.map((guest) => guest.name))} would share the systemd unit ${unit}`,
       hint: 'rename one of them, so that the names differ in more than dots and underscores',
     })),
   );

@@ -69,7 +69,7 @@ function listDiskPaths(spec: string): readonly string[] {
 const listOtherPaths = (text: string) =>
   text
     .split(',')
-    .map((part) => stripProtocol(part.trim().replace(/^(?:target|path|[\w.]*file\w*)=/, '')))
+    .map((part) => stripProtocol(part.trim().replace(/^(?:target|path|[\w.]*file(?:name)?)=/, '')))
     .filter((part) => part.startsWith('/'));
 
 /** Extracts what a domain config file claims. `disks` has every file that the domain uses. */
