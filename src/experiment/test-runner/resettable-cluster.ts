@@ -162,6 +162,8 @@ export function createResettableCluster(session: Session, options: ClusterOption
     const opened = (await tryRestore(snapshot)) ?? (await startAndOpen(snapshot));
     if (isFirstUse) await onOpen?.(opened, snapshot);
     isFirstUse = false;
+    // Leave sshd's ten sessions to the test's own lab commands, which cannot log in again from inside the tunnel.
+    if (opened.sandbox?.machine.login) opened.hosts.kill();
     const calls = getCallLogPath(opened);
     return {
       record: (name) => startRecording(opened, name, calls),
