@@ -39,7 +39,7 @@ describe('parseLab returns promptly', { timeout: 60_000 }, () => {
     ['a long path', `guests: {a: }\nimage: {path: "${'/a'.repeat(size / 2 - 20)}"}`],
   ])('for %j', (name, text) => {
     expect(text.length).toBeLessThanOrEqual(32_768);
-    // These three are empty YAML documents, which describe the default lab.
-    expect(isValidLab(text)).toBe(['&', '\n', '\t\n'].includes(name));
+    // These four are empty YAML documents, which describe the default lab.
+    expect(isValidLab(text)).toBe(['&', '\n', '\t\n', '\r'].includes(name));
   });
 });
