@@ -243,7 +243,9 @@ test('a command in setup.run outlives the login session that its reboot ends, an
 
   expect(await readLog()).toBe('before\nafter');
 
-  const inhibit = 'systemd-run systemd-inhibit --mode delay sleep 600; until ls /run/systemd/inhibit/*; do :; done';
+  const inhibit =
+    'systemd-run systemd-inhibit --what shutdown --mode delay sleep 600; ' +
+    'until ls /run/systemd/inhibit/*; do sleep 0.1; done';
   writeSetup(`${inhibit}; touch /run/old-boot; reboot`, 'ls /run/old-boot || echo delayed >> /shared/log');
 
   await lab('up');

@@ -79,3 +79,19 @@ test('lab check restores the lab after Ctrl-C', async () => {
   expect(await lab('wait', 'dummy')).toBe(active);
   expect(await lab('snapshot', 'list')).not.toContain('check-');
 });
+
+test('lab up waits for a reboot in setup.run, and asks about a command that a forced one cuts short', async () => {
+  const run = [
+    'echo first >> /root/log; touch /run/old-boot; /sbin/reboot',
+    'ls /run/old-boot || echo second >> /root/log; sync; reboot -f',
+  ];
+  const guestsYaml = JSON.stringify({ molly: {}, frederick: { setup: { run } } });
+  write('lab.yaml', labYaml.replace('[molly, frederick]', guestsYaml));
+
+  for (const { exitCode, all } of [await start('up'), await start('up')]) {
+    expect(exitCode, all).toBe(1);
+    expect(all).toContain('to mark it as done');
+  }
+
+  expect(await inGuest('frederick', 'cat /root/log')).toBe('first\nsecond');
+});
