@@ -1,4 +1,4 @@
-import { defineConfig, type TestUserConfig } from 'vitest/config';
+import { defineConfig, type Plugin, type TestUserConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import suites from './test/suites.json' with { type: 'json' };
 import { pageImports } from './tools/page-imports.ts';
@@ -38,13 +38,21 @@ class ListedOrderSequencer extends BaseSequencer {
   }
 }
 
+/** The module cache notices changes to a module's own file, but not to the scripts and pages that it embeds. */
+const cacheOnlyTypeScript: Plugin = {
+  name: 'cache-only-typescript',
+  configureVitest: ({ defineCacheKeyGenerator }) =>
+    defineCacheKeyGenerator(({ id }) => (id.endsWith('.ts') ? undefined : false)),
+};
+const plugins = [scriptImports, pageImports, cacheOnlyTypeScript];
+
 const projects = suites.flatMap(({ name, kind, files }, index) => {
   if (kind === undefined) return [];
   const options = optionsByKind[kind];
   if (!options) throw new Error(`test/suites.json: suite ${name} has the unknown kind "${kind}"`);
   // Groups run one at a time, so each suite has the machine to itself.
   const sequence = { groupOrder: index + 1 };
-  return { plugins: [scriptImports, pageImports], test: { ...options, name, include: files, sequence } };
+  return { plugins, test: { ...options, name, include: files, sequence } };
 });
 
 export default defineConfig({ test: { sequence: { sequencer: ListedOrderSequencer }, projects } });
