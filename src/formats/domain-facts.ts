@@ -1,3 +1,4 @@
+import { normalize } from 'node:path/posix';
 import { getChildElements, findElement, type Element, parseXml } from './xml.ts';
 
 /** The XML namespace of the ownership marker in lab's domains. */
@@ -38,6 +39,14 @@ function findMarker(
   return { lab, guest, uuid, given };
 }
 
+/** Lists the absolute paths in all attributes and text, including those in QEMU's options: `file=/a.img,if=none`. */
+function listPaths(element: Element): readonly string[] {
+  const children = getChildElements(element);
+  const values = [...Object.values(element.attributes), ...(children.length === 0 ? [element.text.trim()] : [])];
+  const paths = values.flatMap((value) => [value, ...value.split(/[,=]/)]).filter((part) => part.startsWith('/'));
+  return [...paths.map(normalize), ...children.flatMap(listPaths)];
+}
+
 export type DomainFacts = ReturnType<typeof parseDomainXml>;
 
 /**
@@ -57,5 +66,7 @@ export function parseDomainXml(xml: string) {
     bridge: findElement(nic, 'source')?.attributes.bridge ?? '',
     device: findElement(nic, 'target')?.attributes.dev,
   }));
-  return { name, uuid, disks, interfaces, mark: findMarker(domain, { name, uuid }) };
+  /** Every file that the domain may use, be it a disk, a backing file or a kernel. */
+  const paths: ReadonlySet<string> = new Set(listPaths(domain));
+  return { name, uuid, disks, interfaces, paths, mark: findMarker(domain, { name, uuid }) };
 }

@@ -33,9 +33,7 @@ export const libvirtBaseDriver = {
     const others = [...(await libvirtClient.readDefinitions(host)).values()].filter(
       ({ mark }) => mark?.lab !== lab.name,
     );
-    // Disk paths appear in attributes, and kernel paths as element text.
-    const listDomainsUsing = (path: string) =>
-      others.filter(({ xml }) => xml.includes(`'${path}'`) || xml.includes(`>${path}<`));
+    const listDomainsUsing = (path: string) => others.filter((domain) => domain.paths.has(path));
     return new Map(paths.map((path) => [path, listDomainsUsing(path).map(({ name }) => name)]));
   },
   readRunningHardware: async (host, { name }) =>
@@ -53,7 +51,7 @@ export const libvirtBaseDriver = {
     // Every domain whose XML mentions the disk must be off and must use it directly. Otherwise it is writing to an
     // overlay, which is only valid while the backing disk is unchanged.
     const isUnused = [...definitions]
-      .filter(([, { xml }]) => xml.includes(`'${disk}'`))
+      .filter(([, { paths }]) => paths.has(disk))
       .every(([other, { disks }]) => states.get(other) === 'shut off' && disks.some(({ path }) => path === disk));
     return isDomainShutOff(states.get(name)) && isUnused && !findReplacedDisk(lab, guest, definitions.get(name));
   },

@@ -140,9 +140,9 @@ function parseLibvirtDomainConfig(bytes: Uint8Array, path: string): DomainConfig
   const { text, error: notText } = decodeConfig(bytes, path);
   if (notText) return createUnreadableConfig(path, text, notText);
   try {
-    const { name, uuid, interfaces, disks } = parseDomainXml(text);
+    const { name, uuid, interfaces, paths } = parseDomainXml(text);
     const macs = interfaces.map(({ mac }) => mac);
-    return { name, uuid, macs, disks: disks.flatMap((disk) => disk.path || []), path, text };
+    return { name, uuid, macs, disks: [...paths], path, text };
   } catch (error) {
     if (!(error instanceof InvalidInputError)) throw error;
     const [{ place, message } = { place: {}, message: error.message }] = error.diagnostics;

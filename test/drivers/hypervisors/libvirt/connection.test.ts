@@ -3,6 +3,7 @@ import { libvirtClient } from '../../../../src/drivers/hypervisors/libvirt/conne
 import { libvirtBaseDriver } from '../../../../src/drivers/hypervisors/libvirt/driver.ts';
 import { parseDomainXml } from '../../../../src/formats/domain-facts.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
+import { lab } from '../../../simulator/world.ts';
 
 /** Fakes a host with this virsh output for `list --all --managed-save; list --all --uuid; list --all --name`. */
 const createFakeHost = (stdout: string) =>
@@ -127,4 +128,18 @@ test('a NIC without a host device does not take the name of the next device', as
   const found = await libvirtBaseDriver.readNics(createHostWithDumps(renderDomain(0, devices) + renderDomain(1)));
 
   expect(found.get('a')).toEqual(['vnet0']);
+});
+
+test.each([
+  "<devices><disk><source file='/guests/molly.img'/></disk></devices>",
+  "<devices><disk><source file='/guests//./molly.img'/></disk></devices>",
+  "<devices><disk><backingStore><source file='/guests/molly.img'/></backingStore></disk></devices>",
+  '<os><kernel>/guests/molly.img</kernel></os>',
+  "<qemu:commandline><qemu:arg value='if=none,file=/guests/molly.img,format=raw'/></qemu:commandline>",
+])('another domain uses the file in %s', async (content) => {
+  const host = createHostWithDumps(renderDomain(0, content) + renderDomain(1, '<title>/guests/molly.img.old</title>'));
+
+  const users = await libvirtBaseDriver.readOtherDomainsUsing(host, lab, ['/guests/molly.img']);
+
+  expect([...users]).toEqual([['/guests/molly.img', ['a']]]);
 });
