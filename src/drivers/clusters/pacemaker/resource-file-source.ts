@@ -20,6 +20,7 @@ import { assertNoJoinedArguments, prepareScriptLaunch } from './resource-script.
 import { validateScriptRun } from './script-log.ts';
 import scriptTraps from './script-traps.bash';
 import standIn from './stand-in.sh';
+import { restoreNonAsciiCharacters } from './stored-values.ts';
 import { parseScriptFenceDevices, describeExternalDeviceRisk } from './user-fence-devices.ts';
 import {
   parseUserConfiguration,
@@ -151,7 +152,8 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const digest = hash('sha256', JSON.stringify(dependencies));
   const loadResult = (result: CommandResult): LoadedResourceFile => {
     const { cib, skipped } = validateScriptRun(file, script, result);
-    return { ...load(lab, agents, extractUserChanges(copy, cib, file), skipped), isVerified: true };
+    const changes = extractUserChanges(copy, restoreNonAsciiCharacters(cib, script), file);
+    return { ...load(lab, agents, changes, skipped), isVerified: true };
   };
   const act = async (host: Host) => {
     const loaded = loadResult(await runToExit(host, buildIsolatedArgv(argv), { input, timeoutMs }));

@@ -1,10 +1,21 @@
 import type { Element } from '../../../formats/xml.ts';
 
-/*
- * Pacemaker 2.1.5 (Debian 12) cannot store a line break or a tab in an attribute. It accepts one, but returns `\n`,
- * `\r` or four spaces in its place.
- */
+/* Values that Pacemaker and crmsh alter on their way into the CIB. */
 
+/**
+ * Restores the non-ASCII characters that a script passed to `crm configure load`. crmsh 4.4 turns `é` into the text
+ * `&#233;` (`parse` in parse.py).
+ * @param cib - the XML that the script produced
+ */
+export function restoreNonAsciiCharacters(cib: string, script: string): string {
+  const typed = new Set(script.match(/\P{ASCII}/gu)?.map((character) => `#${character.codePointAt(0) ?? 0};`));
+  const literal = new Set(script.match(/#\d+;/g));
+  return cib.replace(/&amp;(#\d+;)/g, (text, code: string) =>
+    typed.has(code) && !literal.has(code) ? `&${code}` : text,
+  );
+}
+
+/** Pacemaker 2.1.5 (Debian 12) accepts a line break or a tab in an attribute, but returns this form. */
 const toStoredValue = (value: string): string =>
   value.replaceAll('\n', '\\n').replaceAll('\r', '\\r').replaceAll('\t', '    ');
 

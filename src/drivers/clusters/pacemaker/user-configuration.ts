@@ -76,6 +76,12 @@ function getReservedIds(lab: Lab, agents: readonly FenceAgent[]): ReadonlyMap<st
 const isUnknownNode = (lab: Lab, { name, attributes: { type, uname } }: Element): boolean =>
   name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
 
+/** Lists what Pacemaker's schema would reject in an XML file, as far as lab can tell without a cluster. */
+const listSchemaErrors = (root: Element, text: string, file: string): Diagnostic[] => [
+  ...listDuplicateIds(root, text, file),
+  ...listRemovedXmlProperties(root, text, file),
+];
+
 /** Whether a property would break this lab's cluster. */
 function isIncompatibleProperty(lab: Lab, name: string, value: string | undefined): boolean {
   // This property makes Pacemaker exit on any node that is not running sbd.
@@ -105,8 +111,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const reservedIds = getReservedIds(lab, agents);
   const unavailableIds = listUnavailableStorageIds(lab).filter((id) => !all.some((item) => item.attributes.id === id));
   const unused = new Set(lab.fencing.replace ? listObsoleteOptionSets(lab, agents, root) : []);
-  const diagnostics: Diagnostic[] =
-    result === undefined ? [...listDuplicateIds(root, text, file), ...listRemovedXmlProperties(root, text, file)] : [];
+  const diagnostics = result === undefined ? listSchemaErrors(root, text, file) : [];
   const locate = createLocator(text, file);
   const render = (item: Element): string | undefined => {
     const { id = '', name = '', value } = item.attributes;
@@ -114,11 +119,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
     if (isUnknownNode(lab, item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
     if (isIncompatibleProperty(lab, name, value)) return undefined;
     const addError = (message: string, hint?: string) =>
-      diagnostics.push({
-        place: result === undefined ? locate(item.start) : { file },
-        message,
-        hint,
-      });
+      diagnostics.push({ place: result === undefined ? locate(item.start) : { file }, message, hint });
     const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.has(attribute));
     if (unknownNode) addError(`unknown node "${unknownNode}": lab.yaml defines no guest with that name`);
     if (reservedIds.has(id))

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { listSelfAndDescendants, planCibUpdate } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
-import { describeAlteredValues } from '../../../../src/drivers/clusters/pacemaker/stored-values.ts';
+import {
+  describeAlteredValues,
+  restoreNonAsciiCharacters,
+} from '../../../../src/drivers/clusters/pacemaker/stored-values.ts';
 import { parseXml } from '../../../../src/formats/xml.ts';
 import { decodeText, type FileChange } from '../../../../src/model/change.ts';
 
@@ -24,4 +27,12 @@ test('a parameter that Pacemaker has altered is reported', () => {
 
   expect(describeAlteredValues(list(typed), list(stored))).toEqual([expect.stringContaining('the value of p has')]);
   expect(describeAlteredValues(list(typed), list(typed))).toEqual([]);
+});
+
+test('characters that crmsh has turned into references are restored, unless the user typed the reference', () => {
+  const cib = '<nvpair value="&amp;#233; &amp;#128512; &amp;#228; &amp;#252;"/>';
+
+  const restored = restoreNonAsciiCharacters(cib, 'primitive d Dummy params a="é 😀 &#228; &#252;" # ü');
+
+  expect(parseXml(restored, 'nvpair', 'own').attributes.value).toBe('é 😀 &#228; &#252;');
 });
