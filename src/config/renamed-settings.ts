@@ -1,5 +1,6 @@
 import type { ConfigError } from './config-errors.ts';
-import { parseYamlSource, type YamlSource } from './yaml-source.ts';
+import { fileModeSchema } from './schema/values.ts';
+import { type ConfigKeyPath, parseYamlSource, type YamlSource } from './yaml-source.ts';
 
 /** Maps old scenario names to their 2.0 names (CHANGELOG.md, "Migrating from 1.x"). */
 export const renamedScenarios: ReadonlyMap<string, string> = new Map([
@@ -24,20 +25,38 @@ export function findRenamedKeys(source: YamlSource): readonly ConfigError[] {
     }));
 }
 
+/** Replaces the first `before` at or after a key or value. */
+function replaceAt(text: string, path: ConfigKeyPath, at: 'key' | 'value', before: string, after: string): string {
+  // Parse again for each edit: an earlier one shifts the columns on its line.
+  const source = parseYamlSource(text, 'lab.yaml');
+  if (!source.has(path)) return text;
+  const { line = 1, column = 1 } = source.place(path, at);
+  const lines = text.split('\n');
+  const content = lines[line - 1] ?? '';
+  return lines
+    .with(line - 1, content.slice(0, column - 1) + content.slice(column - 1).replace(before, after))
+    .join('\n');
+}
+
+/** Lists the modes in every `files` list below a value, as they were typed. */
+function listFileModes(value: unknown, path: ConfigKeyPath = []): readonly (readonly [ConfigKeyPath, string])[] {
+  if (typeof value === 'string') return path.at(-3) === 'files' && path.at(-1) === 'mode' ? [[path, value]] : [];
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([key, item]) =>
+    listFileModes(item, [...path, Array.isArray(value) ? +key : key]),
+  );
+}
+
 /**
- * Renames the 1.x keys in a copy of lab.yaml that lab stored itself, which the user cannot be asked to edit.
+ * Updates a copy of lab.yaml that an earlier version stored, which the user cannot be asked to edit.
  * @throws InvalidInputError if the text is not valid YAML
  */
-export function migrateStoredLabFile(text: string): string {
-  const lines = text.split(/\r(?!\n)|\n/);
-  for (const { parent, oldName, newName } of renamedKeys) {
-    if (!text.includes(oldName)) continue;
-    // Parse again for each key: an earlier rename shifts the columns on its line.
-    const source = parseYamlSource(lines.join('\n'), 'lab.yaml');
-    if (!source.has([...parent, oldName])) continue;
-    const { line = 1, column = 1 } = source.place([...parent, oldName], 'key');
-    const content = lines[line - 1] ?? '';
-    lines[line - 1] = content.slice(0, column - 1) + content.slice(column - 1).replace(oldName, newName);
-  }
-  return lines.join('\n');
+export function migrateStoredLabFile(stored: string): string {
+  let text = stored.replace(/\r(?!\n)/g, '\n');
+  for (const { parent, oldName, newName } of renamedKeys)
+    if (text.includes(oldName)) text = replaceAt(text, [...parent, oldName], 'key', oldName, newName);
+  // Version 2.2 took a mode's digits from its value, so it accepted `644.0` and `0x284` for 0644.
+  for (const [path, mode] of text.includes('mode') ? listFileModes(parseYamlSource(text, 'lab.yaml').data) : [])
+    if (!fileModeSchema.safeParse(mode).success) text = replaceAt(text, path, 'value', mode, `0${Number(mode)}`);
+  return text;
 }
