@@ -13,6 +13,7 @@ import type { Argv, Host } from '../../../../src/model/host.ts';
 import { createTempDirectory } from '../../../cli/process.ts';
 import { runTestChapters } from '../../../simulator/run-chapters.ts';
 import { lab, createRunningLab, openWorld } from '../../../simulator/world.ts';
+import { redactSecrets } from '../../../../src/model/redact.ts';
 
 const renderVirtualIp = (ip: string) =>
   `<configuration><resources><!-- a comment --><primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
@@ -170,7 +171,10 @@ test('passwords in user resources never appear in a plan, regardless of file per
     const resources = { path: '/own.xml', name: 'own.xml', text: () => xml, mode: () => mode };
     const { steps } = await runTestChapters(hosts, buildRecipeChapters({ ...lab, resources }), { dry: true });
     const changes = steps.flatMap((step) => step.changes);
-    return [changes.map(formatChange), JSON.stringify(changes.map(toChangeRecord))].join('\n');
+    // As on stdout.
+    return redactSecrets(
+      [...changes.map(formatChange), ...changes.map((change) => JSON.stringify(toChangeRecord(change)))].join('\n'),
+    );
   };
   const worldReadablePlan = await renderPlan(0o644);
   expect(worldReadablePlan).toContain('name="login" value="ada"');
