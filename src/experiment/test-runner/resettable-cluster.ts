@@ -30,6 +30,7 @@ import { resolveOciDigests } from '../../context/oci-images.ts';
 import { confirmFilesOutsideProject } from '../../context/outside-files.ts';
 import { runChapters } from '../../context/run.ts';
 import { emitNotice, toQuietSession, type Session } from '../../context/session.ts';
+import { getDrivers } from '../../drivers/index.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { InvalidInputError, isExpectedFailure, ClusterStartError, RunFailedError } from '../../model/errors.ts';
 import type { StepEvent } from '../../model/event.ts';
@@ -162,13 +163,12 @@ export function createResettableCluster(session: Session, options: ClusterOption
     const opened = (await tryRestore(snapshot)) ?? (await startAndOpen(snapshot));
     if (isFirstUse) await onOpen?.(opened, snapshot);
     isFirstUse = false;
-    // Leave sshd's ten sessions to the test's own lab commands, which cannot log in again from inside the tunnel.
-    if (opened.sandbox?.machine.login) opened.hosts.kill();
     const calls = getCallLogPath(opened);
     return {
       record: (name) => startRecording(opened, name, calls),
       async environment() {
         const environment = await prepareTestEnvironment(opened, await buildSshMultiplexingArgs());
+        await closeIdleSessions(opened);
         return { ...environment, env: { ...environment.env, LAB_CALLS: calls } };
       },
       startCpuPressureMeter: () => startCpuPressureMeter(opened),
@@ -177,6 +177,17 @@ export function createResettableCluster(session: Session, options: ClusterOption
   }
 
   return { reset, close };
+}
+
+/**
+ * Closes the shells with which lab reads a remote sandbox. sshd allows ten sessions, and a test's own lab commands
+ * cannot log in again from inside the tunnel.
+ */
+async function closeIdleSessions({ lab, hosts, sandbox }: LabContext): Promise<void> {
+  if (!sandbox?.machine.login) return;
+  // Without Pacemaker, the recording keeps reading each node's health.
+  if (getDrivers(lab).cluster.service) await hosts.forget(sandbox.machine.name);
+  else hosts.kill();
 }
 
 /**
