@@ -42,7 +42,7 @@ const resourceSecrets = {
 const plantAll = (layouts: readonly string[], place: string) =>
   layouts.map((layout, n) => plantSecret(layout, `Zebra9${place}${n}x`)).join('\n');
 
-/** Returns shell code that has a secret in every layout, and prints each without anything that marks it. */
+/** Returns bash code that has a secret in every layout, and prints each without anything that marks it. */
 const leakCommands = (place: string) => `if false; then
 ${plantAll(secretCommands, place)}
 fi
@@ -50,7 +50,7 @@ for n in $(seq 0 ${secretCommands.length - 1}); do echo "${place} got Ze""bra9${
 
 /** Logs its secrets, and records the arguments of the guest's processes. */
 const leakInGuest = (place: string) =>
-  `{ ${leakCommands(place)}; } | logger --stderr; cat /proc/[0-9]*/cmdline >> /root/arguments; true`;
+  `#!/bin/bash\n{ ${leakCommands(place)}; } | logger --stderr; cat /proc/[0-9]*/cmdline >> /root/arguments; true`;
 
 /** Every third write fails. The secrets that it prints are not in its text, so only their layout marks them. */
 const writeClient = `#!/bin/sh
@@ -117,7 +117,7 @@ fencing: { device: ipmi, agent: ./fence_canary, options: ${options} }
   project.write('db.conf', plantAll(secretSettings, 'file'));
   project.write('db.key', 'Zebra9private\n', 0o600);
   const test = `cat secrets.txt\n${leakCommands('test')}\necho "$SHOP_TOKEN"\nlab ssh molly -- true mysql -pZe''bra9call`;
-  project.write('fails.sh', `#!/bin/sh\n${test}\nexit 1\n`, 0o755);
+  project.write('fails.sh', `#!/bin/bash\n${test}\nexit 1\n`, 0o755);
   project.write('write.sh', writeClient, 0o755);
   project.write('read.sh', '#!/bin/sh\ncat numbers\n', 0o755);
   project.write('numbers', '');
@@ -205,7 +205,7 @@ async function checkRunningLab(): Promise<void> {
   expect.soft(findLeaks(JSON.stringify(events))).toEqual([]);
 
   const labYaml = readFileSync(project.path('lab.yaml'), 'utf8');
-  const failing = JSON.stringify(`${leakCommands('failed')} >&2; exit 1`);
+  const failing = JSON.stringify(`#!/bin/bash\n${leakCommands('failed')} >&2; exit 1`);
   project.write(
     'lab.yaml',
     labYaml.replace('cluster:\n', () => `    - ${failing}\ncluster:\n`),
@@ -235,6 +235,8 @@ test('no secret appears in any output, report, journal, library event or argv', 
       const args = call.args?.replace('MODE', mode).match(/(?<=')\w[^']*|[^\s']+/g) ?? [];
       await expectNoLeak(mode, [...name.split(' '), ...flags, ...args], call);
     }
+    // Most later commands would wait for a cluster that does not exist.
+    if (name === 'up') await project.lab('status');
     // Later commands replace the journal and some reports.
     expectNoLeakInFiles();
   }
