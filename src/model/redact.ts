@@ -49,7 +49,9 @@ export function redactSecretsInData<T>(data: T): T {
   function redact(value: unknown, key: string): unknown {
     if (typeof value === 'string') {
       if (value !== '' && isSecretSetting(key, value) && !isPublicName(key)) return secretPlaceholder;
-      return results.getOrInsertComputed(value, redactText);
+      const redacted = results.get(value) ?? redactText(value);
+      results.set(value, redacted);
+      return redacted;
     }
     if (Array.isArray(value)) {
       const items = value.map((item) => redact(item, ''));
@@ -67,7 +69,7 @@ export function redactSecretsInData<T>(data: T): T {
 /** Redacts an error's message, stack, properties and causes in place, so that it keeps its class. */
 export function redactSecretsInError(error: unknown, seen = new Set<unknown>()): unknown {
   if (Array.isArray(error)) return error.map((item) => redactSecretsInError(item, seen));
-  if (!Error.isError(error)) return redactSecretsInData(error);
+  if (!(error instanceof Error)) return redactSecretsInData(error);
   if (seen.has(error)) return error;
   seen.add(error);
   for (const key of Object.getOwnPropertyNames(error))

@@ -51,7 +51,7 @@ const settingLayouts: readonly Layout[] = [
   { before: compile(String.raw`${lineStart}(?!\w*passwd:|PASS:)${name}: +`), value: restOfLine },
   { before: compile(String.raw`[{,] ?${name}: +`), value: /(?![[{])[^,}\n]*[^\s,}]/y },
   // JSON, HTTP headers and log messages.
-  { before: compile(String.raw`(?<!/)(?!PASS:)${name}\\{0,4}["']?: ?`), value: wordOutsideProse },
+  { before: compile(String.raw`(?<!/)(?!PASS:|\w*passwd:\S)${name}\\{0,4}["']?: ?`), value: wordOutsideProse },
   { before: compile(String.raw`(?<![\w-])--?(?!no-|ask-)(?<name>\w[\w-]{1,100}) +(?!-)`) },
   // Directives without a separator, as in slapd.conf and named.conf.
   { before: compile(String.raw`${lineStart}(?=[a-z])${name}[ \t]+(?![a-z]+\W?$)(?=\S+$|"[^"\n]*";?$)`) },
@@ -82,7 +82,9 @@ const programLayouts: readonly Layout[] = [
     value: /[^\n|]+?(?=(?:\\n)?["']? ?\|)/y,
   },
   { before: /\bchpasswd\b[^\n<|;]{0,20}<<(?:< ?["']?|.{1,20}\n\s{0,80})[\w-]{1,32}:/g },
-  { before: /\becho (?=[^\n|]{1,300}\| ?(?:sudo )?passwd\b)(?:-[en]+ )?/g },
+  { before: /\b(?:echo|printf) (?=[^\n|]{1,300}\| ?(?:sudo )?passwd\b)(?:-[en]+ |["']%s\S* )?/g },
+  // A line of PostgreSQL's .pgpass: HOST:PORT:DATABASE:USER:PASSWORD.
+  { before: /(?<![^\s"'+-])[\w.*/]{1,100}:(?:\d{4,5}|\*):[a-z_*][\w-]*:[a-z_*][\w-]*:/gi },
 ];
 
 const protocolLayouts: readonly Layout[] = [

@@ -41,8 +41,8 @@ const unquote = (word: string) =>
 /** Lists what a program may take a secret in a text to be, since that depends on the text's language. */
 function listReadings(text: string, { start, end, quote }: FoundSecret): readonly string[] {
   const raw = text.slice(start, end);
-  if (quote !== '') return [raw, unquote(quote + raw + quote)];
-  return [raw, unquote(raw), unescape(raw), raw.split(/[\s;&|,]/, 1).join()];
+  if (quote !== '') return [raw, unquote(quote + raw + quote), ...raw.split('\\n')];
+  return [raw, unquote(raw), unescape(raw), raw.split(/[\s;&|,]|\\n/, 1).join()];
 }
 
 /** Registers the secrets in a command, a script or a configuration file. */
@@ -73,7 +73,7 @@ export function registerEnvironmentSecrets(env: Readonly<Record<string, string |
  * password is part of one, masking it there would only give it away.
  */
 export function registerPublicNames(names: readonly string[]): void {
-  for (const name of names) {
+  for (const name of names.filter(Boolean)) {
     if (!publicNames.has(name)) valuePatterns = undefined;
     publicNames.add(name);
   }
@@ -93,7 +93,7 @@ export function forgetSecrets(): void {
 const isCommonValue = (value: string) =>
   value.length < 6 ||
   (value.length < 12 && /^([A-Z]?[a-z-]+|\d+)$/.test(value)) ||
-  publicNames.values().some((name) => name.includes(value));
+  [...publicNames].some((name) => name.includes(value));
 
 /** Matches one character that is escaped for XML, JSON or a URL. */
 const escapeSequence = String.raw`&(?:amp;)?#?\w{2,7};|\\{1,4}u[\da-fA-F]{4}|%[\dA-Fa-f]{2}(?:%[89ABab]\w){0,3}`;

@@ -12,6 +12,7 @@ import {
 } from '../../src/model/secrets.ts';
 import { describeRemovedLines } from '../../src/util/removed-lines.ts';
 import { plantSecret, secretCommands, secretSettings } from './sample-secrets.ts';
+import { parseLab } from '../../src/drivers/parse-lab.ts';
 
 beforeEach(forgetSecrets);
 
@@ -59,6 +60,8 @@ test.for([
   'PWD=/root',
   'grep: /etc/passwd: No such file or directory',
   'chpasswd: line 1: missing new password',
+  'pam_unix(chpasswd:chauthtok): password changed',
+  'root:*:19000:0:99999:7::: 00:16:ae:bb:cf:fe',
   'PASS: failover',
   '# pass 3',
   '    proxy_pass http://backend;',
@@ -72,6 +75,18 @@ test.for([
   'type:"systemd"',
 ])('%j holds no secret', (text) => {
   expect(redactSecrets(text)).toBe(text);
+});
+
+test('a password that is piped twice into passwd is redacted', () => {
+  registerTextSecrets(String.raw`printf 'Zebra9\nZebra9\n' | passwd hacluster`);
+
+  expect(redactSecrets('got Zebra9')).toBe('got (secret)');
+});
+
+test("every layout still applies once a lab's names are known", () => {
+  parseLab('guests: 2\nhypervisor: container', 'lab.yaml');
+
+  for (const layout of layouts) expect(redactSecrets(plantSecret(layout, 'Zebra9'))).not.toContain('Zebra9');
 });
 
 test('a resource may be named like a secret', () => {

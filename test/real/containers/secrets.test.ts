@@ -52,9 +52,10 @@ for n in $(seq 0 ${secretCommands.length - 1}); do echo "${place} got Ze""bra9${
 const leakInGuest = (place: string) =>
   `#!/bin/bash\n{ ${leakCommands(place)}; } | logger --stderr; cat /proc/[0-9]*/cmdline >> /root/arguments; true`;
 
-/** Every third write fails. The secrets that it prints are not in its text, so only their layout marks them. */
+/** After the first few, every third write fails. The secrets that it prints are not in its text, so only their layout marks them. */
 const writeClient = `#!/bin/sh
-[ $(($1 % 3)) != 0 ] || { printf 'error: \\357\\277\\276 password=Ze''bra9failed\\n' >&2; exit 1; }
+[ $(($1 % 3)) != 0 ] || [ $(wc -l < numbers) -lt 5 ] ||
+  { printf 'error: \\357\\277\\276 password=Ze''bra9failed\\n' >&2; exit 1; }
 echo "$1" >> numbers
 echo "db://ada:Ze""bra9instance@db/"
 `;
@@ -116,11 +117,11 @@ fencing: { device: ipmi, agent: ./fence_canary, options: ${options} }
   project.write('secrets.txt', `test got ${resourceSecrets.db_pass} Zebra9url Zebra9conn\n`);
   project.write('db.conf', plantAll(secretSettings, 'file'));
   project.write('db.key', 'Zebra9private\n', 0o600);
-  const test = `cat secrets.txt\n${leakCommands('test')}\necho "$SHOP_TOKEN"\nlab ssh molly -- true mysql -pZe''bra9call`;
+  const call = "ssh molly true mysql -pZe''bra9call";
+  const test = `cat secrets.txt\n${leakCommands('test')}\necho "$SHOP_TOKEN"\n${call}`;
   project.write('fails.sh', `#!/bin/bash\n${test}\nexit 1\n`, 0o755);
   project.write('write.sh', writeClient, 0o755);
   project.write('read.sh', '#!/bin/sh\ncat numbers\n', 0o755);
-  project.write('numbers', '');
   project.write('domain.cfg', 'name = "a"\n');
   project.write('log-spawns.cjs', spawnLogger);
   project.write('out/argv.log', '');
@@ -232,6 +233,7 @@ test('no secret appears in any output, report, journal, library event or argv', 
   for (const [name, call] of Object.entries(canaryCalls)) {
     if (name === 'logs') await checkRunningLab();
     for (const [mode, ...flags] of listModes(assertDefined(commands.get(name), name))) {
+      project.write('numbers', '');
       const args = call.args?.replace('MODE', mode).match(/(?<=')\w[^']*|[^\s']+/g) ?? [];
       await expectNoLeak(mode, [...name.split(' '), ...flags, ...args], call);
     }
