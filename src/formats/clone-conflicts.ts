@@ -1,3 +1,4 @@
+import { normalize } from 'node:path/posix';
 import { classifySetting, type OriginalIdentity, type ExclusiveResource } from './classify-setting.ts';
 import { isDiskReadOnly, parseXenDisk } from './disk-spec.ts';
 import {
@@ -200,8 +201,10 @@ export function findCloneConflicts(original: string, copy: string, file: string)
   const [before, after] = [parseDefinition(original, file), parseDefinition(copy, file)];
   if (before.name === after.name) return [];
   const identity = { name: before.name, uuid: normalizeUuid(before.uuid) };
-  const inOriginal = new Set(listResources(before, identity).map(({ label, value }) => `${label} ${value}`));
-  const shared = listResources(after, identity).filter(({ label, value }) => inOriginal.has(`${label} ${value}`));
+  // A path has many spellings, such as /srv//web.img.
+  const toKey = ({ label, value }: ExclusiveResource) => `${label} ${value.startsWith('/') ? normalize(value) : value}`;
+  const inOriginal = new Set(listResources(before, identity).map(toKey));
+  const shared = listResources(after, identity).filter((resource) => inOriginal.has(toKey(resource)));
   // A known resource is also a setting, and is reported only once.
   const known = new Set(after.known.map(({ value }) => value));
   const descriptions = shared.flatMap(({ label, value, key }) => {

@@ -218,3 +218,15 @@ it.each([
   // `molly ` and `molly` are different names.
   expect(rewriteText(xml('molly ', uuid, device), { name: 'molly' })).toBe(xml('molly', '', expected));
 });
+
+it('prints the passwords and line endings of its input as they are', async () => {
+  const text = 'name = "web"\r\nvncpasswd = "Zebra9"\r\n';
+
+  expect((await runRewrite(text, '--name', 'molly')).stdout).toBe(text.replace('web', 'molly'));
+});
+
+it.for(['/guests/./default.img', '/guests//default.img'])('reports a shared disk that is spelled %s', async (path) => {
+  const { stderr } = await runRewrite(base, '--name', 'molly', '--disk', `${path},xvda`);
+
+  expect(stderr).toContain(`the clone still shares the writable disk ${path}`);
+});

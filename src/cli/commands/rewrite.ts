@@ -44,7 +44,8 @@ Examples:
       ? readStdin()
       : readUserStream(() => createReadStream(file), file, 'a domain file'));
     const result = rewriteDomainFile(text, options, displayName);
-    process.stdout.write(result.text);
+    // As bytes, because stdout would redact the passwords in a string and escape its carriage returns.
+    process.stdout.write(Buffer.from(result.text));
     for (const message of result.removed) printMessage(message);
     for (const item of result.shared) printMessage(`the clone still shares ${item} with the original`);
   });
