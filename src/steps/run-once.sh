@@ -13,6 +13,14 @@ is_shutting_down() (
 . ./is-shutting-down.sh
 )
 
+# Gives anything that the command left running two seconds to end, so that a `reboot &` has begun when lab looks.
+wait_for_background_jobs() {
+  for _ in $(seq 20); do
+    grep -qs "LAB_ATTEMPT=$id-$$" /proc/[0-9]*/environ || return
+    sleep 0.1
+  done
+}
+
 # With pam_systemd(8), a shutdown begins by signalling every login session, which would kill even a plain `reboot`
 # before it has exited. systemd never stops init.scope.
 init_scope=/sys/fs/cgroup/init.scope/cgroup.procs
@@ -23,13 +31,14 @@ is_signalled=false
 trap 'is_signalled=true' TERM HUP
 
 mkdir -p "${record%/*}" && append "started $id" || exit
-"$@"
+LAB_ATTEMPT=$id-$$ "$@"
 code=$?
 # A script that survives the signal can exit with 0 although one of its commands was killed.
 if $is_signalled; then exit $code; fi
 if [ $code = 0 ]; then
-  append "$id"
-  exit
+  append "$id" || exit
+  wait_for_background_jobs
+  exit 0
 fi
 # sh exits with 128 plus the signal number if its last command was killed. Linux has 64 signals.
 if [ $code -gt 128 ] && [ $code -le 192 ]; then exit $code; fi

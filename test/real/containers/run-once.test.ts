@@ -168,6 +168,8 @@ describe('in one lab', () => {
     'systemctl reboot',
     'shutdown -r now',
     'restart',
+    'nohup reboot > /dev/null 2>&1 &',
+    "nohup sh -c 'sleep 1; shutdown -r now' > /dev/null 2>&1 &",
     'if [ -e /run/old-boot ]; then reboot; fi',
   ])('lab up waits for the reboot in `%s`, and continues without a question', async (text) => {
     const bootId = await readBootId();
