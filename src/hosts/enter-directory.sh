@@ -33,6 +33,7 @@ follow_link() {
   set -- "$1" "$(stat -c %u "$1")"
   enter_directory "$(readlink "$1")" '' || return
   case $2 in 0 | "$(id -u)" | "$(stat -c %u .)") return ;; esac
-  echo "$1 is a symlink that belongs to user $(stat -c %U "$1"), but it leads to $PWD, which belongs to another user" >&2
+  echo "$1 is a symlink that belongs to user $(stat -c %U "$1")," \
+    "but it leads to $PWD, which belongs to another user" >&2
   exit 46
 }

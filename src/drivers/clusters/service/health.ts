@@ -94,9 +94,8 @@ export function parseHealthResult(
   const leader = nodes.find(({ name, address }) => [...listGuestAliases(name), address].includes(output))?.name;
   if (leader === undefined) {
     const names = nodes.map(({ name }) => name).join(', ');
-    return unclear(
-      `printed ${JSON.stringify(truncateText(output, 60))}; it must print the leader's name (one of ${names}) or nothing`,
-    );
+    const printed = JSON.stringify(truncateText(output, 60));
+    return unclear(`printed ${printed}; it must print the leader's name (one of ${names}) or nothing`);
   }
   return {
     guest,
