@@ -257,6 +257,12 @@ cluster: { stack: none }
   return { ...outer, guests, machine: lab.machine, archive: lab.archive, existing: [lab.firstHost.name] };
 }
 
+/** What a fresh host prints for the commands whose silence would be an error. */
+const freshHostOutput: Readonly<Record<string, string>> = {
+  'xl list': 'Name  ID  Mem  VCPUs  State  Time(s)\n',
+  'xl list -l': '[]\n',
+};
+
 /** Simulates freshly booted sandbox hosts so that a dry run can plan the changes to them. */
 export function simulateFreshSandbox(lab: Lab, hasKvm: boolean): FutureHostSimulator {
   // virt-install images and the containers' empty images are created only after the sandbox's first boot.
@@ -286,8 +292,8 @@ export function simulateFreshSandbox(lab: Lab, hasKvm: boolean): FutureHostSimul
     ...emptyFiles,
     name: lab.firstHost.name,
     disk: (image) => (images.has(image) ? builtImage : emptyFiles),
-    // Every command succeeds silently, including the KVM probe.
-    read: async (argv) => ({ argv, code: 0, stdout: '', stderr: '' }),
+    // Every command succeeds, including the KVM probe.
+    read: async (argv) => ({ argv, code: 0, stdout: freshHostOutput[argv.join(' ')] ?? '', stderr: '' }),
   };
   const sandboxHosts = { host: (name: HostName) => ({ ...sandboxHost, name }) as Host };
   return (name) => (lab.hosts.some((host) => host.name === name) ? sandboxHosts : undefined);
