@@ -4,7 +4,7 @@ import { invalidInput } from '../../model/errors.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import { runExperiment } from '../run/run-experiment.ts';
-import { createResettableCluster } from './resettable-cluster.ts';
+import { createResettableCluster, toStartError } from './resettable-cluster.ts';
 import { saveBeforeSuite } from './suite-snapshot.ts';
 
 interface ExternalTestOptions {
@@ -34,7 +34,9 @@ export async function recordExternalTest(
       `invalid report name "${name}"; specify a name that has no slashes and does not start with a dot`,
     );
   prepareReportsDirectory([name]);
+  let isLocked = false;
   await withLabLock(session, { command, kind: 'external-test', yes }, async (locked) => {
+    isLocked = true;
     await saveBeforeSuite(locked, runnerPid, yes);
     const cluster = createResettableCluster(locked, { yes });
     try {
@@ -42,5 +44,7 @@ export async function recordExternalTest(
     } finally {
       await cluster.close();
     }
+  }).catch((error: unknown) => {
+    throw isLocked ? error : toStartError(error);
   });
 }

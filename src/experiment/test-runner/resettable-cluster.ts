@@ -216,6 +216,10 @@ async function didRestoreSucceed(restore: Promise<void>): Promise<boolean> {
   }
 }
 
+/** Converts a failure to open the lab, whose exit code of 1 would mean that a test has failed. */
+export const toStartError = (error: unknown): unknown =>
+  isExpectedFailure(error) && error.exitCode === 1 ? new ClusterStartError(error.message, error.hint) : error;
+
 /** Returns an error handler that reports an expected failure, and then throws a `ClusterStartError`. */
 export const rethrowAsStartError =
   (session: Session, message = 'the cluster or a resource failed to start, so no tests were run') =>

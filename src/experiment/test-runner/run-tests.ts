@@ -21,6 +21,7 @@ import {
   startAndSnapshotCluster,
   createResettableCluster,
   type ResettableCluster,
+  toStartError,
 } from './resettable-cluster.ts';
 import {
   canCloneRunningCluster,
@@ -105,7 +106,9 @@ export async function runTests(session: Session, paths: readonly string[], optio
     const clusterCount = jobs ?? (keep ? 1 : getDefaultClusterCount(context, runs.length));
     return Math.min(clusterCount, runs.length);
   });
-  return withLabAndWorkers(session, { command: 'lab test', yes, workers }, async (locked) => {
+  let isLocked = false;
+  const running = withLabAndWorkers(session, { command: 'lab test', yes, workers }, async (locked) => {
+    isLocked = true;
     let kept = undefined as KeptUserState | undefined;
     const saveGuests = async () => (kept = await keepUserState(locked, yes)) !== undefined;
     const lockedWorkers = workers.map((worker) => shareLabLock(worker, locked));
@@ -121,6 +124,9 @@ export async function runTests(session: Session, paths: readonly string[], optio
     if (kept && !passed && !keep)
       emitNotice(session, "the guests have been restored; to inspect a failed test's cluster, rerun it with --keep");
     return passed;
+  });
+  return running.catch((error: unknown) => {
+    throw isLocked ? error : toStartError(error);
   });
 }
 
