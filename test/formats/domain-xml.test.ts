@@ -65,6 +65,7 @@ describe('reading', () => {
         { path: '/guests/quorum.dsk', device: 'xvdb' },
       ],
       interfaces: [{ mac: '00:16:3e:00:cf:fe', bridge: 'xenbr0' }],
+      paths: new Set(['/guests/molly.img', '/dev/vg/a & b', '/guests/quorum.dsk']),
       mark: { lab: 'lolcats', guest: 'molly', uuid: '8d1a8210-69de-4c55-8cf8-deb2356fc7b2', given: 'vcpus=1' },
     });
   });

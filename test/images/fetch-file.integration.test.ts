@@ -14,7 +14,22 @@ test('a missing image URL fails with the server’s response, not with a later s
   if (download?.is !== 'command') throw new Error('the first change is not a command');
   const [program, ...args] = download.argv;
 
-  const result = await execa(program, args, { reject: false, env: { no_proxy: '*' } });
+  const result = await execa(program, args, { input: download.input, reject: false, env: { no_proxy: '*' } });
 
   expect(result).toMatchObject({ failed: true, stderr: expect.stringContaining('404') });
+});
+
+test('curl sends the credentials in a URL, although they are not among its arguments', async () => {
+  const server = createServer(({ url, headers }, response) => response.end(`${headers.authorization} ${url}`));
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const from = `http://ada:Zebra9@127.0.0.1:${(server.address() as AddressInfo).port}/a"b\\c.img?sig=1`;
+  const [download] = planFileFetch({ from, sha256: 'a'.repeat(64) }, '-', []);
+  if (download?.is !== 'command') throw new Error('the first change is not a command');
+  const [program, ...args] = download.argv;
+
+  const { stdout } = await execa(program, args, { input: download.input, env: { no_proxy: '*' } });
+
+  expect(stdout).toBe(`Basic ${btoa('ada:Zebra9')} /a"b\\c.img?sig=1`);
+  expect(args.join(' ')).not.toMatch(/Zebra9|sig=/);
 });

@@ -34,7 +34,7 @@ test("only the listed source files modify the user's machine directly", () => {
       'experiment/random-faults/random-faults',
       // These write only to lab's state directory.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
-      ...['experiment/run/recording', 'experiment/programs/test-environment'],
+      ...['experiment/run/recording', 'experiment/programs/test-environment', 'experiment/test-runner/suite-snapshot'],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

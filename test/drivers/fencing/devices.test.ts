@@ -95,7 +95,7 @@ test.each([
   ['fencing: {agent: ./mine}', /fencing.agent: found "\.\/mine", expected a path to a fence agent/],
   [
     'fencing: {options: {power_wait: [5]}}',
-    /fencing.options.power_wait: found a list, expected a string, a number or true/,
+    /fencing.options.power_wait: found a list, expected a string, a number, true or false/,
   ],
   ['fencing: {device: sbd}\ndisks: {shared: {size: 1G}}', /disks.quorum/],
 ])('rejects %j', (text, message) => {

@@ -118,7 +118,7 @@ fencing: { device: ipmi, agent: ./fence_canary, options: ${options} }
   project.write('db.conf', plantAll(secretSettings, 'file'));
   project.write('db.key', 'Zebra9private\n', 0o600);
   const call = "ssh molly true mysql -pZe''bra9call";
-  const test = `cat secrets.txt\n${leakCommands('test')}\necho "$SHOP_TOKEN"\n${call}`;
+  const test = `${leakCommands('test')}\necho "$SHOP_TOKEN"\n${call}\ncat secrets.txt`;
   project.write('fails.sh', `#!/bin/bash\n${test}\nexit 1\n`, 0o755);
   project.write('write.sh', writeClient, 0o755);
   project.write('read.sh', '#!/bin/sh\ncat numbers\n', 0o755);
