@@ -52,7 +52,7 @@ for n in $(seq 0 ${secretCommands.length - 1}); do echo "${place} got Ze""bra9${
 const leakInGuest = (place: string) =>
   `#!/bin/bash\n{ ${leakCommands(place)}; } | logger --stderr; cat /proc/[0-9]*/cmdline >> /root/arguments; true`;
 
-/** After the first few, every third write fails. The secrets that it prints are not in its text, so only their layout marks them. */
+/** After the first few, every third write fails. lab cannot learn its secrets, so only their layout marks them. */
 const writeClient = `#!/bin/sh
 [ $(($1 % 3)) != 0 ] || [ $(wc -l < numbers) -lt 5 ] ||
   { printf 'error: \\357\\277\\276 password=Ze''bra9failed\\n' >&2; exit 1; }
