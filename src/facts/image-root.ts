@@ -1,5 +1,6 @@
 import { RefusedError } from '../model/errors.ts';
 import type { FileReader, HostReader } from '../model/host.ts';
+import { readFileBytes } from './file-bytes.ts';
 
 /**
  * Reads the byte offset of the root filesystem in a raw image: 0 for an unpartitioned image, else the root logical
@@ -44,9 +45,8 @@ export function createImageFileReader(host: HostReader, image: string): FileRead
 
 /** Reads a little-endian 16-bit field of the ext superblock, which starts 1024 bytes into the filesystem. */
 async function readSuperblockField(host: HostReader, image: string, offset: number, field: number): Promise<number> {
-  const skip = String(offset + 1024 + field);
-  const { stdout } = await host.read(['od', '-A', 'n', '-t', 'x1', '-j', skip, '-N', '2', image]);
-  return Number.parseInt(stdout.trim().split(' ').reverse().join(''), 16);
+  const { bytes } = await readFileBytes(host, image, offset + 1024 + field, 2);
+  return bytes.length === 2 ? bytes.readUInt16LE() : Number.NaN;
 }
 
 /** Checks for an ext2, ext3 or ext4 filesystem at an offset, by its s_magic. */

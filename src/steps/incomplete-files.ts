@@ -1,3 +1,4 @@
+import { readFileBytes } from '../facts/file-bytes.ts';
 import { diskHeaderBytes, parseRequiredDiskSize } from '../formats/disk-header.ts';
 import { UnusableFileError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
@@ -37,12 +38,9 @@ export function findSizeDefect(size: number, minBytes = 1): string | undefined {
 
 /** Describes an OS disk that is blank, or shorter than its own header says. Returns undefined for any other. */
 export async function readOsDiskDefect(host: HostReader, path: string): Promise<string | undefined> {
-  const [stat, { code, stdout }] = await Promise.all([
-    host.stat(path),
-    host.read(['od', '-v', '-A', 'n', '-t', 'x1', '-N', String(diskHeaderBytes), path]),
-  ]);
+  const [stat, { code, bytes }] = await Promise.all([host.stat(path), readFileBytes(host, path, 0, diskHeaderBytes)]);
   if (stat?.kind !== 'file' || code !== 0) return undefined;
-  const required = parseRequiredDiskSize(Buffer.from(stdout.replaceAll(/\s/g, ''), 'hex'));
+  const required = parseRequiredDiskSize(bytes);
   if (required === undefined && stat.size > 0) return 'it has neither a partition table nor an ext filesystem';
   return findSizeDefect(stat.size, required);
 }

@@ -59,8 +59,3 @@ export function parseGfs2Directory(block: Buffer) {
   }
   return { entries: block.readUInt32BE(148), blocks };
 }
-
-/** Parses the output of `od -A n -v -t x1`. */
-export function parseOdHexDump(stdout: string): Buffer {
-  return Buffer.from(stdout.replaceAll(/\s+/g, ''), 'hex');
-}

@@ -1,3 +1,4 @@
+import { readFileBytes } from '../../facts/file-bytes.ts';
 import { createHash } from 'node:crypto';
 import { readDiskSpace } from '../../facts/machine.ts';
 import { DEFAULT_SHARED_DISKS } from '../../config/resolve-lab.ts';
@@ -15,7 +16,6 @@ import { readOwnershipXattr } from '../../steps/ownership.ts';
 import { task } from '../../steps/task.ts';
 import { assertDiskBlank } from './assert-blank.ts';
 import {
-  parseOdHexDump,
   parseGfs2Directory,
   parseGfs2Superblock,
   gfs2SuperblockOffset,
@@ -157,9 +157,8 @@ const readDeviceSuperblock = async (host: HostReader, device: string) =>
   parseGfs2Superblock(await readDeviceBytes(host, device, gfs2SuperblockOffset, gfs2SuperblockLength));
 
 async function readDeviceBytes(host: HostReader, device: string, from: number, length: number): Promise<Buffer> {
-  const range = ['-j', String(from), '-N', String(length)];
-  const { code, stdout, stderr } = await host.read(['od', '-A', 'n', '-v', '-t', 'x1', ...range, device]);
-  if (code === 0) return parseOdHexDump(stdout);
+  const { code, bytes, stderr } = await readFileBytes(host, device, from, length);
+  if (code === 0) return bytes;
   throw new RefusedError(
     `cannot determine the contents of ${device}: ${stderr.trim() || `od exited with code ${code}`}`,
     `to inspect the disk, run: lab ssh ${host.name} -- fdisk -l ${device}; ` +

@@ -1,10 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import {
-  parseOdHexDump,
-  parseGfs2Directory,
-  parseGfs2Superblock,
-} from '../../../src/drivers/clusters/gfs2-superblock.ts';
+import { parseOdHexDump } from '../../../src/facts/file-bytes.ts';
+import { parseGfs2Directory, parseGfs2Superblock } from '../../../src/drivers/clusters/gfs2-superblock.ts';
 
 /** Blocks written by a real mkfs.gfs2; see the fixture for details. */
 const [superblock, master, index] = readFileSync(new URL('gfs2-blocks.txt', import.meta.url), 'utf8')

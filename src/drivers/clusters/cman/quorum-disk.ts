@@ -1,3 +1,4 @@
+import { readFileBytes } from '../../../facts/file-bytes.ts';
 import type { CommandChange } from '../../../model/change.ts';
 import { RefusedError } from '../../../model/errors.ts';
 import type { HostName, HostReader } from '../../../model/host.ts';
@@ -41,8 +42,8 @@ export const parseQdiskLabel = (device: string, output: string): string | undefi
  */
 async function isFullyInitialised(host: HostReader, device: string): Promise<boolean> {
   // 65536 is 16 × 4096: there is one 4096-byte block for the header and one per node.
-  const { code, stdout, stderr } = await host.read(['od', '-A', 'n', '-t', 'x1', '-j', '65536', '-N', '4', device]);
-  if (code === 0) return stdout.trim() === '1e bb de 00';
+  const { code, bytes, stderr } = await readFileBytes(host, device, 65536, 4);
+  if (code === 0) return bytes.toString('hex') === '1ebbde00';
   throw new RefusedError(
     `cannot determine the contents of ${device}: ${stderr.trim() || `od exited with code ${code}`}`,
     `to inspect the disk, run: lab ssh ${host.name} -- mkqdisk -L`,

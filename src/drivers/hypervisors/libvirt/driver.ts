@@ -1,3 +1,4 @@
+import { addBackingFiles } from '../../../facts/backing-files.ts';
 import { readAvailableMemoryMiB } from '../../../facts/machine.ts';
 import { assertNoUnfinishedRestore } from '../../../facts/unfinished-restore.ts';
 import { parseDomainXml } from '../../../formats/domain-facts.ts';
@@ -33,7 +34,8 @@ export const libvirtBaseDriver = {
     const others = [...(await libvirtClient.readDefinitions(host)).values()].filter(
       ({ mark }) => mark?.lab !== lab.name,
     );
-    const listDomainsUsing = (path: string) => others.filter((domain) => domain.paths.has(path));
+    const used = await Promise.all(others.map((domain) => addBackingFiles(host, [...domain.paths])));
+    const listDomainsUsing = (path: string) => others.filter((_, n) => used[n]?.includes(path));
     return new Map(paths.map((path) => [path, listDomainsUsing(path).map(({ name }) => name)]));
   },
   readRunningHardware: async (host, { name }) =>

@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path/posix';
+import { readFileBytes } from '../../../facts/file-bytes.ts';
 import { isLocatedElsewhere, parseXenDisk, resolveDiskPath } from '../../../formats/disk-spec.ts';
 import { parseDomainXml } from '../../../formats/domain-facts.ts';
 import { type InspectedDomainFile, inspectDomainFile } from '../../../formats/domain-file.ts';
@@ -152,8 +153,8 @@ function parseLibvirtDomainConfig(bytes: Uint8Array, path: string): DomainConfig
 
 /** Checks for a NUL near the start, which a disk image or archive has. UTF-16 has them too, but is text. */
 async function isBinaryFile(dom0: HostReader, path: string): Promise<boolean> {
-  const { stdout } = await dom0.read(['od', '-A', 'n', '-t', 'x1', '-N', '4096', path]);
-  return / 00\b/.test(stdout) && !/^ (ff fe|fe ff)/.test(stdout);
+  const { bytes } = await readFileBytes(dom0, path, 0, 4096);
+  return bytes.includes(0) && !['fffe', 'feff'].includes(bytes.toString('hex', 0, 2));
 }
 
 /**

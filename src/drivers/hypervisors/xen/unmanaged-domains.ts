@@ -1,5 +1,6 @@
 import { basename } from 'node:path/posix';
 import { type Guest, isDevicePath, type Lab } from '../../../config/lab.ts';
+import { addBackingFiles } from '../../../facts/backing-files.ts';
 import { inspectDomainFile } from '../../../formats/domain-file.ts';
 import { parseOwnershipMarker } from '../../../formats/ownership-marker.ts';
 import { filterAsync, flatMapAsync } from '../../../util/async-arrays.ts';
@@ -91,10 +92,11 @@ async function readAllUnmanaged(
   ]);
   for (const { unknownDisks } of inFiles) if (unknownDisks) throw createUnknownDomainError(dom0, unknownDisks, 'disks');
   const known = { owner: undefined, unknownIdentity: undefined };
-  return [
+  const all = [
     ...running.map((domain) => ({ ...domain, ...known, shown: `${domain.name} (running under ${program})` })),
     ...inFiles.map((domain) => ({ ...domain, shown: `${domain.name} in ${domain.path}` })),
   ];
+  return Promise.all(all.map(async (domain) => ({ ...domain, disks: await addBackingFiles(dom0, domain.disks) })));
 }
 
 /** Refuses to go on without knowing what a config file claims. */

@@ -90,6 +90,7 @@ const uuids = [1, 2].map((n) => `6c0f7a0e-1111-4222-8333-44444444444${n}`);
 const createHostWithDumps = (dumps: string) =>
   ({
     name: 'dom0',
+    stat: async () => undefined,
     read: async (argv: readonly string[]) => {
       const list = ` Id   Name   State\n-----\n 1    a   running\n 2    b   running\n\n${uuids.join('\n')}\n\na\nb\n\n`;
       return { code: 0, stdout: argv.join().includes('dumpxml') ? dumps : list, stderr: '' };

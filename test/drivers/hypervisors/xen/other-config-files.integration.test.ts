@@ -18,12 +18,29 @@ const padding = `#${'-'.repeat(78)}\n`;
 const utf16 = (text: string) => Buffer.from(text, 'utf16le');
 const isUsed = /disk \/guests\/molly.img is used by domain .* in \/etc\/xen\/\S+, which is not part of this lab/;
 
+/** The start of a qcow2 image: the magic, the version, and the offset and length of the backing file's name. */
+function createOverlay(backing: string) {
+  const header = Buffer.alloc(512);
+  header.write('QFI\xfb\0\0\0\x03', 'latin1');
+  header.writeBigUInt64BE(256n, 8);
+  header.writeUInt32BE(header.write(backing, 256), 16);
+  return header;
+}
+
 const blockers: readonly [string, Files, RegExp][] = [
   ['a name after a semicolon', { 'rescue.cfg': `memory = 512; ${config}` }, isUsed],
   ['no name', { rescue: disk }, isUsed],
   ['a repeated key', { rescue: `disk = []\n${config}` }, isUsed],
   ['a relative path', { rescue: config.replace('/guests/', '') }, isUsed],
   ['a Latin-1 comment', { rescue: Buffer.from(`# café\n${config}`, 'latin1') }, isUsed],
+  [
+    'an overlay of the disk',
+    {
+      rescue: 'disk = [ "tap:qcow:/srv/a.qcow2,xvda,w" ]\n',
+      '../../srv/a.qcow2': createOverlay('../guests/molly.img'),
+    },
+    isUsed,
+  ],
   ['UTF-16', { rescue: utf16(`\uFEFF${config}`) }, isUsed],
   ['100 KiB of comments', { rescue: padding.repeat(1300) + config }, isUsed],
   ['the name of a note', { 'rescue.txt': config }, isUsed],
