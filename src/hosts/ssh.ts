@@ -106,11 +106,30 @@ function encodeRemoteCommand(argv: Argv, prelude = ''): string {
 const outputMarker = 'lab-begins-here';
 const printMarkerScript = `echo ${outputMarker}; echo ${outputMarker} >&2; `;
 
+/**
+ * Set for programs in a tunnel, which have no route to the host: the name of the shared connection and, after a space,
+ * the `ADDRESS:PORT` at which the host reaches its own sshd.
+ */
+export const sshRelayVariable = 'LAB_SSH_RELAY';
+
+/**
+ * Once sshd refuses further sessions on a connection (MaxSessions), ssh logs in again. From a tunnel, that login
+ * travels through the first connection, since sshd does not count forwarded ports.
+ */
+function withRelay(login: SshLogin, socket: string): SshLogin {
+  const [connection, server] = process.env[sshRelayVariable]?.split(' ') ?? [];
+  if (server === undefined || connection !== getSharedConnectionName(login)) return login;
+  const relay = [...sshViaSocketArgv(socket), ...toSshOptions([...overrides, 'ProxyCommand=false']), '-W', server];
+  const proxy = `ProxyCommand=${quoteForProxy([...relay, ...buildManualArgs({ ...login, options: [] })])}`;
+  return { ...login, options: [...(login.options ?? []), ...toSshOptions([proxy])] };
+}
+
 /** Returns a `wrap` function that runs programs through the given control socket. */
 const createSocketWrapper =
   (socket: string, login: SshLogin): HostChannel['wrap'] =>
   (argv, tty, lock) => {
-    const options = [tty ? '-tt' : '-T', ...buildHostArgs(withSettings(login, 'LogLevel=ERROR', 'ControlMaster=no'))];
+    const client = withSettings(withRelay(login, socket), 'LogLevel=ERROR', 'ControlMaster=no');
+    const options = [tty ? '-tt' : '-T', ...buildHostArgs(client)];
     // A terminal merges stdout and stderr.
     const prelude = tty ? `echo ${outputMarker}; ` : printMarkerScript;
     const command = encodeRemoteCommand(wrapArgvWithWorkLock(lock, argv), prelude);

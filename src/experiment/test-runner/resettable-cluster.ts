@@ -180,8 +180,8 @@ export function createResettableCluster(session: Session, options: ClusterOption
 }
 
 /**
- * Closes the shells with which lab reads a remote sandbox. sshd allows ten sessions, and a test's own lab commands
- * cannot log in again from inside the tunnel.
+ * Closes the shells with which lab reads a remote sandbox. sshd allows ten sessions, beyond which a test's own lab
+ * commands must log in again, which is slow and needs an SSH key.
  */
 async function closeIdleSessions({ lab, hosts, sandbox }: LabContext): Promise<void> {
   if (!sandbox?.machine.login) return;

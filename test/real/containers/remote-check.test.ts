@@ -63,6 +63,27 @@ describe('the web template, whose client connects from this machine', () => {
     expect(exitCode, all).toBe(0);
   });
 
+  test('lets a test run more lab commands at once than sshd has sessions', async () => {
+    // Each command keeps its session until all have started.
+    const meet = 'touch /run/met.$0; until [ -e /run/met.12 ]; do sleep 0.1; done';
+    write(
+      'many.sh',
+      `#!/bin/bash -ex
+lab up
+for n in $(seq 12); do
+  lab ssh node1 -- sh -c '${meet}' $n &
+  pids+=($!)
+  until ssh node1 test -e /run/met.$n; do kill -0 $!; done
+done
+for pid in "\${pids[@]}"; do wait $pid; done
+`,
+    );
+
+    const { all, exitCode } = await lab('test', 'many.sh');
+
+    expect(exitCode, all).toBe(0);
+  });
+
   test('gives a failing client a command that runs it in the same network', async () => {
     write('bad.sh', `${networkTest.replace(/^lab .*/m, 'echo reached')}exit 7\n`);
 

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import type { LabContext } from '../../../context/context.ts';
 import { hasExited, startProgram, unrefChildProcess } from '../../../hosts/programs.ts';
+import { getSharedConnectionName, sshRelayVariable } from '../../../hosts/ssh.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toInlineScript } from '../../../model/sh.ts';
@@ -34,6 +35,15 @@ function getUserPrefix(): readonly string[] {
   return uid === 0 ? [] : ['unshare', `--map-user=${uid}`, `--map-group=${gid}`];
 }
 
+/** Returns the command prefix that lets `lab` in the tunnel log in to the sandbox's machine. */
+async function readRelayPrefix({ hosts, sandbox }: LabContext): Promise<readonly string[]> {
+  if (!sandbox?.machine.login) return [];
+  const { stdout } = await hosts.host(sandbox.machine.name).read(['printenv', 'SSH_CONNECTION']);
+  // The client's address and port, then the server's (ssh(1)).
+  const [, , address, port] = stdout.trim().split(' ');
+  return ['env', `${sshRelayVariable}=${getSharedConnectionName(sandbox.machine.login)} [${address}]:${port}`];
+}
+
 /**
  * Returns a command that runs `argv` in a tunnel of its own.
  * @param hostsPath - the file that replaces /etc/hosts
@@ -44,7 +54,8 @@ export async function buildTunnelArgv(context: LabContext, hostsPath: string, ar
   // A random link-local address (RFC 3927) is unlikely to collide with a lab's subnet or with another tunnel.
   const address = `169.254.${randomInt(1, 64)}.${randomInt(1, 255)}`;
   const server = await hosts.argv(host.name, [...perl(serveTunnelScript), address], false);
-  return [...perl(enterTunnelScript), address, hostsPath, quoteArgv(server), ...getUserPrefix(), ...argv];
+  const prefix = [...getUserPrefix(), ...(await readRelayPrefix(context))];
+  return [...perl(enterTunnelScript), address, hostsPath, quoteArgv(server), ...prefix, ...argv];
 }
 
 /**
@@ -60,11 +71,12 @@ export async function openTunnel(context: LabContext, hostsPath: string): Promis
   if (!isOpen) throw new LabError(`cannot open a tunnel to the lab's network: ${describeFailure()}`);
   unrefChildProcess(child);
   const user = getUserPrefix();
+  const relay = await readRelayPrefix(context);
   const namespaces = [...(user.length > 0 ? ['--user', '--preserve-credentials'] : []), '--net', '--mount', '--wd'];
   return {
     wrap(argv) {
       if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
-      return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...argv];
+      return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...relay, ...argv];
     },
     close: () => child.stdin.end(),
   };
