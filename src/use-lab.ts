@@ -39,8 +39,7 @@ const getRunnerPid = () => (process.send || process.env.NODE_TEST_CONTEXT ? proc
 
 /**
  * Like `openLab`, but provides a fresh cluster for a test. The first call starts the cluster. Each later call
- * resets the guests within seconds. Before a test run's first reset, an existing lab is saved in a snapshot named
- * `before-tests-…`, of which the last five are kept.
+ * resets the guests within seconds. Before a test run's first reset, an existing lab is saved in a snapshot.
  *
  * Tests in the same process must not overlap, or they will reset each other's guests. A test in another process
  * waits until this recording ends.

@@ -18,6 +18,7 @@ import { readUnfinishedRestore } from '../facts/unfinished-restore.ts';
 import { readUnfinishedSave } from '../facts/unfinished-save.ts';
 import { type Lab, getPrimaryGuest } from '../config/lab.ts';
 import { getMountCopyReason } from '../config/mounts.ts';
+import { forgetLastSuite } from '../labs/last-suite.ts';
 import { invalidInput, readIfReachable, RefusedError } from '../model/errors.ts';
 import type { Snapshot, SnapshotDriver } from '../model/snapshots.ts';
 import { buildUpChapters, type LabContext } from '../context/context.ts';
@@ -209,6 +210,7 @@ export async function restoreSnapshot(context: LabContext, name: string, options
   const copiesMounts =
     context.lab.mounts.length > 0 && getSnapshotDriver(context).boots && getMountCopyReason(context.lab) !== undefined;
   if (copiesMounts) await confirmFilesOutsideProject(context, { dryRun: options.dryRun });
+  if (!options.dryRun && !context.session.heldLock) forgetLastSuite(context.journal.path);
   await restoreWithoutPrompt(context, name, options);
 }
 

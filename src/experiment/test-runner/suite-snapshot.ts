@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { dirname, join } from 'node:path';
 import { deleteSnapshot, listSnapshots, saveSnapshot } from '../../api/snapshot.ts';
 import { type LabContext, toQuietContext, withLabContext } from '../../context/context.ts';
 import type { Session } from '../../context/session.ts';
 import { formatLabLocation } from '../../labs/host-location.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
-import { journalPath, sshDirectoryPath } from '../../labs/registry.ts';
+import { readLastSuite, recordLastSuite } from '../../labs/last-suite.ts';
+import { journalPath } from '../../labs/registry.ts';
 import { getLabStateDirectory } from '../../sandbox/machines.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { notifyHowToRestore } from '../run/saved-state.ts';
@@ -16,33 +16,39 @@ import { rethrowAsStartError } from './resettable-cluster.ts';
 
 /*
  * An external runner, such as Vitest or pytest, does not tell lab which test is its last, and may kill lab after it.
- * The guests are therefore saved before its first test, but not restored.
+ * The guests are therefore saved before its first test, but not restored. The user's own state is saved as
+ * `before-tests-ID`, which lab never deletes. What an earlier suite left behind is saved as `between-tests-ID`.
  */
 
+/** How many `between-tests-ID` snapshots are kept. */
 const keptSnapshotCount = 5;
-const namePattern = /^before-tests-[\da-f]{8}$/;
 
-/** Names a snapshot after a process. PIDs are reused, so it includes the start time (proc_pid_stat(5), field 22). */
-function getSuiteSnapshotName(runnerPid: number): string {
+/** Identifies a suite by its process. PIDs are reused, so it includes the start time (proc_pid_stat(5), field 22). */
+function getSuiteId(runnerPid: number): string {
   const stat = readFileSync(`/proc/${runnerPid}/stat`, 'utf8');
   const startTime = assertDefined(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19], 'a start time');
-  return `before-tests-${hash('sha256', `${hostname()} ${runnerPid} ${startTime}`).slice(0, 8)}`;
+  return hash('sha256', `${hostname()} ${runnerPid} ${startTime}`).slice(0, 8);
 }
 
-/** Returns the file that names the last suite. A suite that has created the lab has no snapshot to tell it by. */
-function getLastSuitePath(session: Session): string {
-  const lab = loadLabConfig(session);
-  const journal = journalPath(getLabStateDirectory(lab.name, session.env), formatLabLocation(lab));
-  return join(sshDirectoryPath(journal), 'last-suite');
+/**
+ * Decides how to save the guests before a suite's first test.
+ * @param snapshots - the names of the lab's snapshots, oldest first
+ * @returns undefined if the suite already has a snapshot, as when two suites take turns
+ */
+export function planSuiteSnapshot(id: string, isLeftBySuite: boolean, snapshots: readonly string[]) {
+  if (snapshots.some((name) => name.endsWith(`-tests-${id}`))) return undefined;
+  if (!isLeftBySuite) return { name: `before-tests-${id}`, outdated: [] };
+  const earlier = snapshots.filter((name) => /^between-tests-[\da-f]{8}$/.test(name));
+  return { name: `between-tests-${id}`, outdated: earlier.slice(0, 1 - keptSnapshotCount) };
 }
 
-async function saveAndPrune(context: LabContext, name: string): Promise<void> {
-  const earlier = (await listSnapshots(context)).map((saved) => saved.name).filter((saved) => namePattern.test(saved));
-  // Two suites may be taking turns.
-  if (earlier.includes(name)) return;
-  await saveSnapshot(toQuietContext(context), name);
-  notifyHowToRestore(context.session, name);
-  for (const old of earlier.slice(0, 1 - keptSnapshotCount)) await deleteSnapshot(toQuietContext(context), old);
+async function saveAndPrune(context: LabContext, id: string, isLeftBySuite: boolean): Promise<void> {
+  const snapshots = (await listSnapshots(context)).map(({ name }) => name);
+  const plan = planSuiteSnapshot(id, isLeftBySuite, snapshots);
+  if (!plan) return;
+  await saveSnapshot(toQuietContext(context), plan.name);
+  notifyHowToRestore(context.session, plan.name);
+  for (const name of plan.outdated) await deleteSnapshot(toQuietContext(context), name);
 }
 
 /**
@@ -51,13 +57,14 @@ async function saveAndPrune(context: LabContext, name: string): Promise<void> {
  * @throws ClusterStartError
  */
 export async function saveBeforeSuite(session: Session, runnerPid: number, yes?: boolean): Promise<void> {
-  const name = getSuiteSnapshotName(runnerPid);
-  const path = getLastSuitePath(session);
-  if (existsSync(path) && readFileSync(path, 'utf8') === name) return;
+  const id = getSuiteId(runnerPid);
+  const lab = loadLabConfig(session);
+  const journal = journalPath(getLabStateDirectory(lab.name, session.env), formatLabLocation(lab));
+  const lastSuite = readLastSuite(journal);
+  if (lastSuite === id) return;
   if (await prepareToSave(session, yes))
-    await withLabContext(session, (context) => saveAndPrune(context, name)).catch(
+    await withLabContext(session, (context) => saveAndPrune(context, id, lastSuite !== undefined)).catch(
       rethrowAsStartError(session, saveFailureMessage),
     );
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(path, name);
+  recordLastSuite(journal, id);
 }

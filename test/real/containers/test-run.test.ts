@@ -125,6 +125,13 @@ describe('lab test', () => {
     expect(await readNotes()).toBe('a day of work');
   });
 
+  it('useLab tells restored guests from those that a test left behind', async () => {
+    for (let run = 0; run < 2; run++) await runLibraryScript('await useLab(); console.log(0)');
+
+    const snapshots = (await lab('snapshot', 'list')).stdout.match(/^\w+(?=-tests-)/gm);
+    expect(snapshots).toEqual(['before', 'before', 'between']);
+  });
+
   it('the first test after an edit sees the new program, even if no command restarts it', async () => {
     const files = '[{ from: version, to: /etc/version }, { from: unit, to: /etc/systemd/system/reads.service }]';
     const setup = `setup: { files: ${files}, run: [systemctl enable --now reads] }`;
