@@ -1,6 +1,6 @@
 const foundation = ['src/model', 'src/util'];
 const belowSteps = [...foundation, 'src/formats', 'src/config', 'src/facts', 'src/namespaces'];
-const belowDrivers = [...belowSteps, 'src/steps', 'src/images', 'src/doctor/checks'];
+const belowDrivers = [...belowSteps, 'src/steps', 'src/images', 'src/api/diagnosis/checks'];
 
 /** The folders that each layer may import. */
 const layers = {
@@ -14,9 +14,9 @@ const layers = {
   'src/facts': [...foundation, 'src/config'],
   'src/steps': belowSteps,
   'src/images': [...belowSteps, 'src/steps'],
-  'src/doctor/checks': [...belowSteps, 'src/steps'],
+  'src/api/diagnosis/checks': [...belowSteps, 'src/steps'],
   'src/drivers': belowDrivers,
-  'src/doctor': [...foundation, 'src/formats', 'src/config', 'src/steps', 'src/doctor/checks', 'src/drivers'],
+  'src/doctor': [...foundation, 'src/formats', 'src/config', 'src/steps', 'src/api/diagnosis/checks', 'src/drivers'],
   'src/sandbox': [...belowSteps, 'src/steps', 'src/images', 'src/engine', 'src/hosts'],
 };
 layers['src/labs'] = Object.keys(layers);

@@ -54,7 +54,7 @@ export default ts.config(
   },
   {
     files: ['src/**'],
-    ignores: ['src/drivers/**', 'src/sandbox/**', 'src/simulator/**', 'src/experiment/clusters/**'],
+    ignores: ['src/drivers/**', 'src/places/sandbox/**', 'src/places/simulator/**', 'src/experiment/clusters/**'],
     rules: { 'no-restricted-syntax': ['error', comparedDriver, xenHost] },
   },
   {
@@ -72,7 +72,7 @@ export default ts.config(
           object: 'process',
           property,
           message:
-            'Only src/cli may print, prompt, exit or modify the process. Emit an event or throw (context/session.ts).',
+            'Only src/cli may print, prompt, exit or modify the process. Emit an event or throw (labs/session.ts).',
         })),
       ],
     },
@@ -104,7 +104,7 @@ export default ts.config(
   // Matchers such as `expect.stringMatching` are typed as `any` and appear inside expected objects.
   { files: ['test/**/*.test.ts'], rules: { '@typescript-eslint/no-unsafe-assignment': 'off' } },
   {
-    files: ['src/simulator/**'],
+    files: ['src/places/simulator/**'],
     rules: {
       // The simulator's state is saved as JSON, so it uses records where other code uses maps.
       '@typescript-eslint/no-dynamic-delete': 'off',

@@ -54,7 +54,7 @@ export default defineConfig([
     name: 'program',
     // Type declarations dominate the build time, so `npm test` builds only the program and keeps the old ones.
     clean: ['dist/*', '!dist/index.d.ts'],
-    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'src/simulator/index.ts' },
+    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'src/places/simulator/index.ts' },
     deps: { alwaysBundle: bundledDependencies, neverBundle: ['#simulator'], onlyBundle: false },
     // yaml's browser build is the same code in ES module form, which allows tree shaking.
     alias: { yaml: resolve('node_modules/yaml/browser/index.js') },

@@ -1,5 +1,5 @@
 import { executeDryRun } from '../src/engine/scheduler.ts';
-import { buildUpChapters, openLabContext } from '../src/context/context.ts';
+import { buildUpChapters, openLabContext } from '../src/labs/open.ts';
 import type { Argv, FileReader, HostName, HostReader } from '../src/model/host.ts';
 import { quoteArgv } from '../src/util/quote.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';

@@ -1,5 +1,5 @@
 import { getDrivers } from '../src/drivers/index.ts';
-import { canRunInContainers } from '../src/drivers/parse-lab.ts';
+import { canRunInContainers } from '../src/labs/parse-lab.ts';
 import type { Task } from '../src/model/step.ts';
 import { hasNewGuests, type Lab, type LabOnHost } from '../src/config/lab.ts';
 import { filterLabToNodes } from '../src/config/nodes.ts';

@@ -11,7 +11,7 @@ import { $ } from '../src/model/change.ts';
 import type { HostReaders } from '../src/model/step.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { requireSharedImageDirectory, ensureSharedStorageProbe } from '../src/steps/multi-host.ts';
-import { isSandboxProvidedImage } from '../src/images/install-image.ts';
+import { isSandboxProvidedImage } from '../src/steps/images/install-image.ts';
 import { ensureFileCreated } from '../src/steps/create-file.ts';
 import { getParentDirectory, planMissingDirectories } from '../src/steps/ownership.ts';
 import { task } from '../src/steps/task.ts';

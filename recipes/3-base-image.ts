@@ -6,7 +6,7 @@ import {
 import { hasContainerGuests, listLabImages, type LabOnHost } from '../src/config/lab.ts';
 import { $ } from '../src/model/change.ts';
 import { chapter } from '../src/steps/chapter.ts';
-import { ensureImageInstalled } from '../src/images/install-image.ts';
+import { ensureImageInstalled } from '../src/steps/images/install-image.ts';
 import { getDrivers, getGuestImageSpec } from '../src/drivers/index.ts';
 import { ensureBaseDomainFile, getBaseDomainFilePath } from './hosts/base-domain-file.ts';
 

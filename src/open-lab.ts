@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { getGuestByName } from './config/lab.ts';
-import { type LabContext, withLabContext } from './context/context.ts';
-import type { NoticeEvent, Question, ResourceFailedEvent, Session, SessionEvent } from './context/session.ts';
-import type { DoctorReport } from './doctor/run-checks.ts';
+import { type LabContext, withLabContext } from './labs/open.ts';
+import type { NoticeEvent, Question, ResourceFailedEvent, Session, SessionEvent } from './labs/session.ts';
+import type { DoctorReport } from './api/diagnosis/run-checks.ts';
 import { hypervisorDrivers } from './drivers/index.ts';
 import type { LabSelectionOptions } from './labs/find-lab.ts';
 import { loadLabConfig } from './labs/lab-file.ts';

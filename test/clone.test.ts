@@ -8,7 +8,7 @@ import { createTempDirectory } from './cli/process.ts';
 function copyBuiltClone(): string {
   const clone = createTempDirectory();
   const names = ['lab', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'tools', 'dist', 'src', 'recipes'];
-  for (const name of [...names, 'src/simulator']) cpSync(name, join(clone, name), { recursive: true });
+  for (const name of [...names, 'src/places/simulator']) cpSync(name, join(clone, name), { recursive: true });
   return clone;
 }
 

@@ -50,7 +50,7 @@ test.each([
 ])('no name is exported twice in $scope', ({ inSimulator }) => {
   const files = ['src', 'recipes']
     .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`))
-    .filter((file) => file.endsWith('.ts') && file.startsWith('src/simulator/') === inSimulator);
+    .filter((file) => file.endsWith('.ts') && file.startsWith('src/places/simulator/') === inSimulator);
 
   const duplicates = findDuplicateExports(Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')])));
 

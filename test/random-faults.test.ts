@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findUnmetFaultRequirement } from '../src/experiment/faults/inject.ts';
-import { parseLab } from '../src/drivers/parse-lab.ts';
+import { parseLab } from '../src/labs/parse-lab.ts';
 import { shrinkFailingSequence } from '../src/experiment/random-faults/shrink.ts';
 import {
   pickRandomFault,

@@ -1,7 +1,7 @@
 import { getGuestDiskHost, type Guest, type Lab } from '../../src/config/lab.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
 import { initialCibFile } from '../../src/drivers/clusters/pacemaker/cib.ts';
-import { corosyncPaths } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { corosyncPaths } from '../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { decodeText } from '../../src/model/change.ts';
 import { readIfReachable } from '../../src/model/errors.ts';

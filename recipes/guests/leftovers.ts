@@ -1,7 +1,7 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { getFileDestination } from '../../src/config/setup.ts';
-import { tryParseLabConfig } from '../../src/drivers/parse-lab.ts';
+import { tryParseLabConfig } from '../../src/labs/parse-lab.ts';
 import { decodeText, file, noticeChange } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
 import { task } from '../../src/steps/task.ts';

@@ -1,9 +1,9 @@
 import { type LabOnHost, isBridgeManaged, type Network } from '../../src/config/lab.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
-import { diagnoseBridge } from '../../src/doctor/checks/bridge.ts';
-import { causeToUnmetRequirement, formatFixHint } from '../../src/doctor/checks/check.ts';
-import { hostFirewallCause, probeHostFirewall } from '../../src/doctor/checks/firewall-checks.ts';
+import { diagnoseBridge } from '../../src/drivers/checks/bridge.ts';
+import { causeToUnmetRequirement, formatFixHint } from '../../src/drivers/checks/check.ts';
+import { hostFirewallCause, probeHostFirewall } from '../../src/drivers/checks/firewall-checks.ts';
 import { isFencingServiceCurrent } from '../../src/drivers/fencing/fencing-service.ts';
 import { getDrivers, listFencingDrivers } from '../../src/drivers/index.ts';
 import { renderMarkerLine } from '../../src/formats/ownership-marker.ts';

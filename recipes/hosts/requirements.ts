@@ -1,6 +1,6 @@
 import { isBridgeManaged, type LabOnHost } from '../../src/config/lab.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
-import { canRunInContainers } from '../../src/drivers/parse-lab.ts';
+import { canRunInContainers } from '../../src/labs/parse-lab.ts';
 import type { Task } from '../../src/model/step.ts';
 import { ensureHostPackages } from '../0-prerequisites.ts';
 import { requireBlockDevices, requireMemoryAfterRestart } from './capacity.ts';

@@ -1,7 +1,10 @@
 import { getPrimaryGuest, type SharedStorage } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { ensureGfs2Filesystem, ensureGfs2Journals, verifySharedStorage } from '../../src/drivers/clusters/gfs2.ts';
-import { waitForSharedDiskMounted, ensureStorageResources } from '../../src/drivers/clusters/pacemaker/storage.ts';
+import {
+  waitForSharedDiskMounted,
+  ensureStorageResources,
+} from '../../src/drivers/clusters/pacemaker/cluster/storage.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 

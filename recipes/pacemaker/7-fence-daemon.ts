@@ -1,6 +1,6 @@
 import type { LabOnHost } from '../../src/config/lab.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
-import { ensureFenceDevicesUpdatedInCluster } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
+import { ensureFenceDevicesUpdatedInCluster } from '../../src/drivers/clusters/pacemaker/cluster/daemon-settings.ts';
 import { isEmulatedFenceDevice } from '../../src/drivers/fencing/emulated-device.ts';
 import {
   ensureFencingFiles,

@@ -1,6 +1,6 @@
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
-import { causeToUnmetRequirement } from '../../src/doctor/checks/check.ts';
+import { causeToUnmetRequirement } from '../../src/drivers/checks/check.ts';
 import { isEmulatedFenceDevice } from '../../src/drivers/fencing/emulated-device.ts';
 import { getFenceXvmFlags } from '../../src/drivers/fencing/fence-xvm.ts';
 import { listFenceGuestPairs } from '../../src/drivers/fencing/null-test.ts';

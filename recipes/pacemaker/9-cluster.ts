@@ -2,24 +2,24 @@ import { getPrimaryGuest } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { ensureGfs2Journals } from '../../src/drivers/clusters/gfs2.ts';
 import { waitForNodesOnline } from '../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { ensureFenceDevicesUpdatedInCibFiles } from '../../src/drivers/clusters/pacemaker/daemon-settings.ts';
-import { ensureFencerConfigured } from '../../src/drivers/clusters/pacemaker/fencer.ts';
-import { ensureFencingResources, waitForFencingResources } from '../../src/drivers/clusters/pacemaker/fencing-steps.ts';
-import { ensureInitialCib } from '../../src/drivers/clusters/pacemaker/initial-cib.ts';
+import { ensureFenceDevicesUpdatedInCibFiles } from '../../src/drivers/clusters/pacemaker/cluster/daemon-settings.ts';
+import { ensureFencerConfigured } from '../../src/drivers/clusters/pacemaker/fencing/fencer.ts';
+import { ensureFencingResources, waitForFencingResources } from '../../src/drivers/clusters/pacemaker/fencing/steps.ts';
+import { ensureInitialCib } from '../../src/drivers/clusters/pacemaker/cluster/initial-cib.ts';
 import {
   ensureDcDeadtimeInCibFile,
   isLargeCluster,
   getExtendedDcDeadtime,
-} from '../../src/drivers/clusters/pacemaker/large-cluster.ts';
-import { ensureStaleNodesRemoved, ensureCorosyncNodeList } from '../../src/drivers/clusters/pacemaker/nodes.ts';
-import { ensureSbdDiskInitialised, waitForSbd } from '../../src/drivers/clusters/pacemaker/quorum-disk.ts';
-import { waitForQuorum } from '../../src/drivers/clusters/pacemaker/quorum.ts';
-import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/services.ts';
+} from '../../src/drivers/clusters/pacemaker/cluster/large-cluster.ts';
+import { ensureStaleNodesRemoved, ensureCorosyncNodeList } from '../../src/drivers/clusters/pacemaker/cluster/nodes.ts';
+import { ensureSbdDiskInitialised, waitForSbd } from '../../src/drivers/clusters/pacemaker/cluster/quorum-disk.ts';
+import { waitForQuorum } from '../../src/drivers/clusters/pacemaker/cluster/quorum.ts';
+import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/cluster/services.ts';
 import {
   waitForNodesToJoinSafely,
   ensureResourcesUpdatedEarly,
-} from '../../src/drivers/clusters/pacemaker/user-resource-steps.ts';
-import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file-context.ts';
+} from '../../src/drivers/clusters/pacemaker/resource-file/steps.ts';
+import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file/context.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';

@@ -1,5 +1,5 @@
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
-import { ensureNodesRejoined } from '../../src/drivers/clusters/pacemaker/rejoin.ts';
+import { ensureNodesRejoined } from '../../src/drivers/clusters/pacemaker/cluster/rejoin.ts';
 import { waitForServiceHealthy, ensureServiceUnitsStarted } from '../../src/drivers/clusters/service/steps.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { chapter } from '../../src/steps/chapter.ts';

@@ -1,6 +1,6 @@
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { isClusterManaged } from '../../src/drivers/manual-cluster.ts';
-import { createResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file-context.ts';
+import { createResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file/context.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { type Chapter, type Step, listChapterSteps } from '../../src/model/step.ts';
 import { sharedStorageChapter } from './10-shared-storage.ts';

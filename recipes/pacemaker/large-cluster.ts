@@ -4,8 +4,8 @@ import { waitForNodesOnline } from '../../src/drivers/clusters/pacemaker/crm-mon
 import {
   ensureDcDeadtimeInCluster,
   ensureDcDeadtimeInCibFile,
-} from '../../src/drivers/clusters/pacemaker/large-cluster.ts';
-import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/services.ts';
+} from '../../src/drivers/clusters/pacemaker/cluster/large-cluster.ts';
+import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/cluster/services.ts';
 import { $ } from '../../src/model/change.ts';
 import type { RecipeBuilder } from '../../src/steps/chapter.ts';
 

@@ -1,5 +1,5 @@
-import { ensureClusterUnitStopped } from '../../src/drivers/clusters/pacemaker/services.ts';
-import { ensurePacemakerStopped, ensureReplicaStopped } from '../../src/drivers/clusters/pacemaker/stop.ts';
+import { ensureClusterUnitStopped } from '../../src/drivers/clusters/pacemaker/cluster/services.ts';
+import { ensurePacemakerStopped, ensureReplicaStopped } from '../../src/drivers/clusters/pacemaker/cluster/stop.ts';
 import { $ } from '../../src/model/change.ts';
 import type { NodeStepAdder } from '../guests/node-steps.ts';
 

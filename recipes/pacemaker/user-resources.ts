@@ -1,11 +1,11 @@
 import { getPrimaryGuest } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
-import { waitForNodesHealthy } from '../../src/drivers/clusters/pacemaker/health.ts';
+import { waitForNodesHealthy } from '../../src/drivers/clusters/pacemaker/diagnosis/health.ts';
 import {
   ensureUserResourcesApplied,
   waitForUserResources,
-} from '../../src/drivers/clusters/pacemaker/user-resource-steps.ts';
-import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file-context.ts';
+} from '../../src/drivers/clusters/pacemaker/resource-file/steps.ts';
+import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file/context.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 import { addBootstrapStep } from '../guests/setup.ts';
 

@@ -1,12 +1,12 @@
 import type { Guest, Lab, RemovedGuest } from '../../src/config/lab.ts';
-import { ensureOffNodesConfirmed } from '../../src/drivers/clusters/pacemaker/stop.ts';
+import { ensureOffNodesConfirmed } from '../../src/drivers/clusters/pacemaker/cluster/stop.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { filterAsync } from '../../src/util/async-arrays.ts';
 import { command } from '../../src/model/change.ts';
 import { readIfReachable } from '../../src/model/errors.ts';
 import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
-import { listSandboxHosts, type SandboxPaths } from '../../src/sandbox/host/paths.ts';
-import { ensureSandboxStopped } from '../../src/sandbox/host/stop.ts';
+import { listSandboxHosts, type SandboxPaths } from '../../src/places/sandbox/host/paths.ts';
+import { ensureSandboxStopped } from '../../src/places/sandbox/host/stop.ts';
 import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
 import { chapter, singleStepChapter } from '../../src/steps/chapter.ts';
 import { task } from '../../src/steps/task.ts';

@@ -1,10 +1,10 @@
 import { waitForNodesOnline } from '../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/services.ts';
+import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/cluster/services.ts';
 import {
   waitForAbsentNodesFenced,
   ensureWaitForAllCancelled,
-} from '../../src/drivers/clusters/pacemaker/partial-start.ts';
-import { waitForSharedDiskMounted } from '../../src/drivers/clusters/pacemaker/storage.ts';
+} from '../../src/drivers/clusters/pacemaker/cluster/partial-start.ts';
+import { waitForSharedDiskMounted } from '../../src/drivers/clusters/pacemaker/cluster/storage.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { invalidInput } from '../../src/model/errors.ts';
 import { $, command } from '../../src/model/change.ts';

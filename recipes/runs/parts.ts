@@ -1,5 +1,5 @@
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
-import { ensureNodesRejoined } from '../../src/drivers/clusters/pacemaker/rejoin.ts';
+import { ensureNodesRejoined } from '../../src/drivers/clusters/pacemaker/cluster/rejoin.ts';
 import { chapterIds } from '../../src/model/ids.ts';
 import { type Chapter, type Step, listChapterSteps } from '../../src/model/step.ts';
 import { chapter } from '../../src/steps/chapter.ts';

@@ -1,19 +1,19 @@
 import { rm } from 'node:fs/promises';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
-import type { LabContext } from '../context/context.ts';
-import { withExistingLabContext } from '../context/existing-lab.ts';
-import { notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
-import { listSharedConnectionNames } from '../context/places/user-hosts.ts';
-import { runChapters, type CommonRunOptions } from '../context/run.ts';
-import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
-import { loadLabByName } from '../context/stored-lab.ts';
+import type { LabContext } from '../labs/open.ts';
+import { withExistingLabContext } from '../labs/existing-lab.ts';
+import { notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
+import { listSharedConnectionNames } from '../places/user-hosts/provider.ts';
+import { runChapters, type CommonRunOptions } from './run-chapters.ts';
+import { emitNotice, appendLabSelectionFlags, type Session } from '../labs/session.ts';
+import { loadLabByName } from '../labs/stored-lab.ts';
 import { closeSshConnectionIfUnused } from '../hosts/ssh.ts';
 import { findLabFileForName, findRegistryEntryByName } from '../labs/find-lab.ts';
 import { listApprovalAndSshPaths, removeLocalLabState, readLabRegistry } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { LabError } from '../model/errors.ts';
 import { getParentDirectory } from '../steps/ownership.ts';
-import { removeSandbox } from './sandbox.ts';
+import { removeSandbox } from '../places/sandbox/commands.ts';
 
 /**
  * Deletes everything that was created for the lab.

@@ -1,14 +1,14 @@
 import { selectChaptersById } from '../../recipes/runs/up.ts';
-import { type Cause, formatFixCommand } from '../doctor/checks/check.ts';
-import { listDoctorChecks, diagnoseFindings, type DoctorReport } from '../doctor/run-checks.ts';
-import { doctorFixChapter } from '../doctor/fix.ts';
+import { type Cause, formatFixCommand } from '../drivers/checks/check.ts';
+import { listDoctorChecks, diagnoseFindings, type DoctorReport } from './diagnosis/run-checks.ts';
+import { doctorFixChapter } from './diagnosis/fix.ts';
 import { scopeLabToHost } from '../config/lab.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
-import { collectDoctorFindings, createDoctorReaders } from '../context/diagnosis.ts';
-import { assertLabExists } from '../context/lab-not-found.ts';
-import { confirmFilesOutsideProject } from '../context/outside-files.ts';
-import { emitNotice, addLabSelectionFlags, type Session } from '../context/session.ts';
-import { readActiveRun, runChapters, describeActiveRun } from '../context/run.ts';
+import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { collectDoctorFindings, createDoctorReaders } from './diagnosis/diagnose-run.ts';
+import { assertLabExists } from '../labs/lab-not-found.ts';
+import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
+import { emitNotice, addLabSelectionFlags, type Session } from '../labs/session.ts';
+import { readActiveRun, runChapters, describeActiveRun } from './run-chapters.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 
 /**

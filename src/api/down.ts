@@ -1,23 +1,23 @@
 import { once } from 'node:events';
 import { stopGuestsChapter, sandboxAlreadyStoppedChapter } from '../../recipes/runs/down.ts';
-import type { LabContext } from '../context/context.ts';
-import { withExistingLabContext } from '../context/existing-lab.ts';
+import type { LabContext } from '../labs/open.ts';
+import { withExistingLabContext } from '../labs/existing-lab.ts';
 import {
   createLabNotFoundError,
   isLabMissing,
   notifyIfOwnedByOtherUser,
   notifyIfNeverProvisioned,
-} from '../context/lab-not-found.ts';
-import { runChapters, type CommonRunOptions } from '../context/run.ts';
-import { emitNotice, type Session } from '../context/session.ts';
+} from '../labs/lab-not-found.ts';
+import { runChapters, type CommonRunOptions } from './run-chapters.ts';
+import { emitNotice, type Session } from '../labs/session.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { readIfReachable, LabError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
-import { listSandboxHosts } from '../sandbox/host/paths.ts';
-import { readRunningPid } from '../sandbox/running-pid.ts';
+import { listSandboxHosts } from '../places/sandbox/host/paths.ts';
+import { readRunningPid } from '../places/sandbox/running-pid.ts';
 import { readActiveFaults } from '../steps/active-faults.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { chapterIds } from '../model/ids.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
-import { type CommonRunOptions, runChapters } from '../context/run.ts';
-import { emitNotice, type Session } from '../context/session.ts';
+import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { type CommonRunOptions, runChapters } from './run-chapters.ts';
+import { emitNotice, type Session } from '../labs/session.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { readClusterProblems } from '../drivers/cluster-health.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';

@@ -5,12 +5,12 @@ import type { Lab } from '../config/lab.ts';
 import { invalidInput, LabError, getErrorMessage, NotReadyError, UnreachableError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import { toPlainText } from '../util/text.ts';
-import { type LabContext, openLabContext } from '../context/context.ts';
+import { type LabContext, openLabContext } from '../labs/open.ts';
 import { loadLabConfig } from '../labs/lab-file.ts';
-import { explainErrorIfLabAbsent, createLabNotFoundError } from '../context/lab-not-found.ts';
+import { explainErrorIfLabAbsent, createLabNotFoundError } from '../labs/lab-not-found.ts';
 import { buildRelayArgv, resetConnection, relayConnection } from './relay.ts';
-import { emitNotice, type Session } from '../context/session.ts';
-import { assertNotSimulated } from '../context/simulation.ts';
+import { emitNotice, type Session } from '../labs/session.ts';
+import { assertNotSimulated } from '../labs/simulation.ts';
 import { runToExit } from '../util/run-or-throw.ts';
 
 /** A local TCP port that is forwarded into a lab. */

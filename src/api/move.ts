@@ -3,9 +3,9 @@ import { getDrivers } from '../drivers/index.ts';
 import { getGuestByName, getHostByName } from '../config/lab.ts';
 import { followProgramOutput } from '../hosts/follow-output.ts';
 import { LabError } from '../model/errors.ts';
-import { type LabContext, withLabContext } from '../context/context.ts';
-import { runChapters, type CommonRunOptions } from '../context/run.ts';
-import type { Session } from '../context/session.ts';
+import { type LabContext, withLabContext } from '../labs/open.ts';
+import { runChapters, type CommonRunOptions } from './run-chapters.ts';
+import type { Session } from '../labs/session.ts';
 import { poll } from '../util/poll.ts';
 
 interface MoveResult {

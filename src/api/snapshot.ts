@@ -21,15 +21,15 @@ import { getMountCopyReason } from '../config/mounts.ts';
 import { forgetLastSuite } from '../labs/last-suite.ts';
 import { invalidInput, readIfReachable, RefusedError } from '../model/errors.ts';
 import type { Snapshot, SnapshotDriver } from '../model/snapshots.ts';
-import { buildUpChapters, type LabContext } from '../context/context.ts';
-import { confirmFilesOutsideProject } from '../context/outside-files.ts';
-import { clearRestoreDue, readOutstandingRestore } from '../context/outstanding-restore.ts';
-import { getOuterSandboxLab } from '../context/places/sandbox.ts';
-import { confirmDangerousCommand } from '../context/confirm.ts';
-import { assertLayoutApplied } from '../context/unapplied-edits.ts';
+import { buildUpChapters, type LabContext } from '../labs/open.ts';
+import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
+import { clearRestoreDue, readOutstandingRestore } from './preflight/outstanding-restore.ts';
+import { getOuterSandboxLab } from '../places/sandbox/provider.ts';
+import { confirmDangerousCommand } from '../labs/confirm.ts';
+import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { assertSnapshotLayoutMatches } from '../steps/snapshot-layout.ts';
-import { appendLabSelectionFlags, emitNotice } from '../context/session.ts';
-import { assertLabOwnership, type CommonRunOptions, runChapters } from '../context/run.ts';
+import { appendLabSelectionFlags, emitNotice } from '../labs/session.ts';
+import { assertLabOwnership, type CommonRunOptions, runChapters } from './run-chapters.ts';
 
 interface RestoreOptions extends CommonRunOptions {
   /** The command that the user ran, if the restore is only one part of it. */

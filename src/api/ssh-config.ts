@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
-import type { LabContext } from '../context/context.ts';
+import type { LabContext } from '../labs/open.ts';
 import { getGuestSshSettings, type SshLoginPaths } from '../drivers/guest-login.ts';
 import { getDrivers } from '../drivers/index.ts';
 import filterLoginOutputScript from '../hosts/filter-login-output.sh';

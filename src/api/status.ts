@@ -1,18 +1,13 @@
 import { getPrimaryGuest, type Guest, hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import type { LabContext } from '../context/context.ts';
-import { withExistingLabContext } from '../context/existing-lab.ts';
-import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
-import { describeOomKills } from '../doctor/checks/memory.ts';
-import {
-  isLabAbsent,
-  isLabMissing,
-  createLabNotFoundError,
-  notifyIfNeverProvisioned,
-} from '../context/lab-not-found.ts';
-import { type OutstandingRestore, readOutstandingRestore } from '../context/outstanding-restore.ts';
-import { type ActiveRun, readActiveRun } from '../context/run.ts';
-import { addLabSelectionFlags, emitNotice, type Session } from '../context/session.ts';
+import type { LabContext } from '../labs/open.ts';
+import { withExistingLabContext } from '../labs/existing-lab.ts';
+import { listOutOfMemoryGuests } from './diagnosis/diagnose-run.ts';
+import { describeOomKills } from '../drivers/checks/memory.ts';
+import { isLabAbsent, isLabMissing, createLabNotFoundError, notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
+import { type OutstandingRestore, readOutstandingRestore } from './preflight/outstanding-restore.ts';
+import { type ActiveRun, readActiveRun } from './run-chapters.ts';
+import { addLabSelectionFlags, emitNotice, type Session } from '../labs/session.ts';
 import { isClusterManaged, applyClusterMembership } from '../drivers/manual-cluster.ts';
 import type { ClusterView } from '../drivers/clusters/view.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
@@ -24,9 +19,9 @@ import { formatLabLocation } from '../labs/host-location.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { decodeText } from '../model/change.ts';
 import { readIfReachable, LabError, NotReadyError, UnreachableError } from '../model/errors.ts';
-import { readSandboxExitReason } from '../sandbox/host/exit-reason.ts';
-import { type SandboxHost, listSandboxHosts } from '../sandbox/host/paths.ts';
-import { findOtherUserSandboxHint } from '../sandbox/running-sandboxes.ts';
+import { readSandboxExitReason } from '../places/sandbox/host/exit-reason.ts';
+import { type SandboxHost, listSandboxHosts } from '../places/sandbox/host/paths.ts';
+import { findOtherUserSandboxHint } from '../places/sandbox/running-sandboxes.ts';
 import { readFaultDescriptions } from '../steps/active-faults.ts';
 import { readInterruptedRestore, readInterruptedSave } from './snapshot.ts';
 import { getUserResourceLocations } from '../drivers/clusters/resource-locations.ts';

@@ -10,23 +10,23 @@ import {
 import { omitHealthChapter } from '../../recipes/runs/parts.ts';
 import type { Lab } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
-import { assertLabBuildable } from '../context/build-errors.ts';
-import { assertNoMissingSettings } from '../context/missing-settings.ts';
-import { isLabAbsent } from '../context/lab-not-found.ts';
-import { checkMachineAfterPlan } from '../context/machine-checks.ts';
-import { pullAndPinOciImages } from '../context/oci-images.ts';
-import { confirmFilesOutsideProject } from '../context/outside-files.ts';
-import { findOutstandingRestoreError } from '../context/outstanding-restore.ts';
-import { assertEditsApplicable } from '../context/applicable-edits.ts';
-import { assertLabOwnership, runChapters, type CommonRunOptions } from '../context/run.ts';
-import { confirmDirectory } from '../context/sandbox-directory.ts';
-import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
-import { assertLayoutApplied } from '../context/unapplied-edits.ts';
+import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { assertLabBuildable } from './preflight/build-errors.ts';
+import { assertNoMissingSettings } from './preflight/missing-settings.ts';
+import { isLabAbsent } from '../labs/lab-not-found.ts';
+import { checkMachineAfterPlan } from '../places/sandbox/machine-checks.ts';
+import { pullAndPinOciImages } from '../places/sandbox/oci/pull.ts';
+import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
+import { findOutstandingRestoreError } from './preflight/outstanding-restore.ts';
+import { assertEditsApplicable } from './preflight/applicable-edits.ts';
+import { assertLabOwnership, runChapters, type CommonRunOptions } from './run-chapters.ts';
+import { confirmDirectory } from '../places/sandbox/directory.ts';
+import { emitNotice, appendLabSelectionFlags, type Session } from '../labs/session.ts';
+import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { computePlan } from '../engine/plan.ts';
 import { parseSelectedLabFile } from '../labs/lab-file.ts';
-import { localMachineEntry, isSameMachine } from '../labs/machines.ts';
+import { localMachineEntry, isSameMachine } from '../places/sandbox/machine-connection.ts';
 import {
   formatDestroyCommand,
   type LabRegistryEntry,
@@ -42,9 +42,9 @@ import { invalidInput, getErrorMessage, readIfReachable, RefusedError, RunFailed
 import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
-import { buildLogoutWarning } from '../sandbox/host/logout.ts';
+import { buildLogoutWarning } from '../places/sandbox/host/logout.ts';
 import { finishInterruptedSnapshot } from './snapshot.ts';
-import { assertGuestProgramsRunnable } from '../context/guest-programs.ts';
+import { assertGuestProgramsRunnable } from './preflight/guest-programs.ts';
 import { assertPersistentMountPoints } from '../config/mounts.ts';
 
 export interface ProvisionOptions extends CommonRunOptions {

@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Guest, getGuestByName } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { type LabContext, withLabContext } from '../context/context.ts';
-import { assertLabExists } from '../context/lab-not-found.ts';
+import { type LabContext, withLabContext } from '../labs/open.ts';
+import { assertLabExists } from '../labs/lab-not-found.ts';
 import {
   addLabSelectionFlags,
   toCliArgs,
@@ -11,14 +11,14 @@ import {
   emitNotice,
   type Session,
   awaitWithProgress,
-} from '../context/session.ts';
+} from '../labs/session.ts';
 import { isClusterManaged } from '../drivers/manual-cluster.ts';
 import type { ClusterView } from '../drivers/clusters/view.ts';
 import { listClusterResourceIds, listNodesRunningResource } from '../drivers/clusters/resource-locations.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { invalidInput, LabError, getErrorMessage } from '../model/errors.ts';
 import { pollIgnoringFailures } from '../util/poll.ts';
-import { readRunningPid } from '../sandbox/running-pid.ts';
+import { readRunningPid } from '../places/sandbox/running-pid.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
 import { type ClusterError, describeProblems, formatProblemFixes, listErrors } from '../drivers/clusters/problems.ts';
 import { wasFencedSince } from '../drivers/clusters/view.ts';

@@ -2,7 +2,7 @@ import { Command, Help, InvalidArgumentError, Option } from 'commander';
 import { hypervisorDrivers } from '../drivers/index.ts';
 import { HOST_OPTION_VALUES_TEXT } from '../config/schema/values.ts';
 import { invalidInput } from '../model/errors.ts';
-import type { Session } from '../context/session.ts';
+import type { Session } from '../labs/session.ts';
 import type { MachineRegistryEntry } from '../labs/registry.ts';
 import { parseHostLocation, formatHostLocation } from '../labs/host-location.ts';
 import { getCookbookFile, getCookbookHost } from '../labs/cookbook.ts';

@@ -1,5 +1,5 @@
 import type { createPromptModule } from 'inquirer';
-import type { Question } from '../context/session.ts';
+import type { Question } from '../labs/session.ts';
 import { invalidInput, InterruptedError } from '../model/errors.ts';
 import { escapeControlCharacters } from '../util/text.ts';
 import { createRawStream } from './terminal.ts';

@@ -1,14 +1,14 @@
 import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
-import { scanGuestSshAddresses } from '../doctor/checks/addresses.ts';
+import { scanGuestSshAddresses } from '../drivers/checks/addresses.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { killProcessGroup, startProgram } from '../hosts/programs.ts';
 import type { Guest } from '../config/lab.ts';
 import type { Argv, HostName, HostPool } from '../model/host.ts';
 import { localizeCommands } from './localize-commands.ts';
-import type { LabContext } from '../context/context.ts';
+import type { LabContext } from '../labs/open.ts';
 import { addSignalHandler } from './exit.ts';
 import { readProgressLine } from './progress-line.ts';
 import { sh } from '../model/sh.ts';

@@ -1,4 +1,4 @@
-import type { RunStartedEvent, Session, SessionEvent } from '../context/session.ts';
+import type { RunStartedEvent, Session, SessionEvent } from '../labs/session.ts';
 import { labProgramArgv, localizeCommands } from './localize-commands.ts';
 import { InterruptHandler } from './interrupt-handler.ts';
 import { printMessage } from './layout.ts';

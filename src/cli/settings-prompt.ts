@@ -4,8 +4,8 @@ import type * as z from 'zod';
 import { type ConfigPatch, isMapping, parseForEditing } from '../config/config-patch.ts';
 import type { Lab } from '../config/lab.ts';
 import { kernelArgumentSchema, pathOrUrlSchema } from '../config/schema/values.ts';
-import { buildKickstartInstall, buildLanPatch, type MissingSettingsError } from '../context/missing-settings.ts';
-import { describeLanUse } from '../doctor/checks/bridge.ts';
+import { buildKickstartInstall, buildLanPatch, type MissingSettingsError } from '../api/preflight/missing-settings.ts';
+import { describeLanUse } from '../drivers/checks/bridge.ts';
 import { readProgressLine } from './progress-line.ts';
 import { promptYesOrNo, runPrompts } from './prompts.ts';
 

@@ -15,7 +15,7 @@ type PassThroughKey = 'name' | 'directory' | 'hypervisor' | 'toolstack' | 'syste
 
 /**
  * A fully resolved lab: the settings in lab.yaml plus derived values such as IP addresses, MAC addresses and UUIDs.
- * Built by drivers/parse-lab.ts.
+ * Built by labs/parse-lab.ts.
  */
 export interface Lab extends Pick<LabSpec, PassThroughKey> {
   /** The host on which keys and images are created. */

@@ -1,6 +1,6 @@
 import { type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes, type NodesOnlyLab } from '../config/nodes.ts';
-import { catchLabError, getFirstLine } from '../doctor/checks/check.ts';
+import { catchLabError, getFirstLine } from './checks/check.ts';
 import { LabError } from '../model/errors.ts';
 import type { HostReaders } from '../model/step.ts';
 import { isBootstrapComplete } from '../steps/bootstrap.ts';

@@ -1,4 +1,4 @@
-import { readFromAllGuests } from '../doctor/checks/check.ts';
+import { readFromAllGuests } from './checks/check.ts';
 import type { Lab } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import type { HostReaders } from '../model/step.ts';

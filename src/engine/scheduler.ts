@@ -48,7 +48,7 @@ export async function executeRun(options: EngineOptions): Promise<SummaryEvent> 
   const { journal, signal, interruption } = options;
   const steps = listChapterSteps(options.chapters);
   const planned = await computePlan(steps, options);
-  // src/context/run.ts has already opened the run in the journal, so close it if this throws.
+  // src/api/run-chapters.ts has already opened the run in the journal, so close it if this throws.
   const blocked = await findBlockedSteps(planned, options).catch(async (error: unknown) => {
     await journal.add({ is: 'ended' });
     throw error;

@@ -2,7 +2,7 @@ import type { HostReader } from '../model/host.ts';
 
 /** The only architecture that supports VMs, as reported by `uname -m`. */
 export const x86Architecture = 'x86_64';
-/** The architectures that support containers. namespaces/system-calls.pl has a column for each. */
+/** The architectures that support containers. hosts/namespaces/system-calls.pl has a column for each. */
 const containerArchitectures = [x86Architecture, 'aarch64'];
 
 export const readCpuArchitecture = async (host: HostReader): Promise<string> =>

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { getLabStateDirectory } from '../sandbox/machines.ts';
+import { getLabStateDirectory } from '../places/sandbox/machines.ts';
 import { quoteShellWord } from '../util/quote.ts';
 
 /** Returns the path of the bundled lab.yaml that `--cookbook` selects. */

@@ -7,7 +7,7 @@ import { type Change, file, decodeText } from '../model/change.ts';
 import { readIfReachable } from '../model/errors.ts';
 import type { HostName, HostPool } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';
-import type { SandboxPaths } from '../sandbox/host/paths.ts';
+import type { SandboxPaths } from '../places/sandbox/host/paths.ts';
 
 /**
  * Separates the user from the project directory: `ada@laptop in /home/ada/demo`. Without a lab.yaml, only the user

@@ -1,9 +1,9 @@
 import type { DiscoveredLabState } from '../config/resolve-lab.ts';
 import { DEFAULT_LAB_SOURCE, listLabImages, type Lab } from '../config/lab.ts';
 import { getDrivers } from '../drivers/index.ts';
-import { createLabResolver } from '../drivers/parse-lab.ts';
+import { createLabResolver } from './parse-lab.ts';
 import { invalidInput } from '../model/errors.ts';
-import { getLocalMachine } from '../sandbox/machines.ts';
+import { getLocalMachine } from '../places/sandbox/machines.ts';
 import { type LabSelector, type SelectedLab, findLab, type LabSelectionOptions } from './find-lab.ts';
 
 /**

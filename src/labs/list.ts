@@ -10,15 +10,19 @@ import { openSshWithDeadline } from '../hosts/ssh.ts';
 import { decodeText } from '../model/change.ts';
 import { getErrorMessage, LabError } from '../model/errors.ts';
 import type { Host, HostPool } from '../model/host.ts';
-import { getSandboxPaths } from '../sandbox/host/paths.ts';
+import { getSandboxPaths } from '../places/sandbox/host/paths.ts';
 import {
   readLabDiskUsage,
   readDiskUsage,
   readSandboxDomainSummary,
   ignoreFileReadError,
   readSandboxLabNames,
-} from '../sandbox/labs.ts';
-import { formatSandboxAccessHint, type RunningSandbox, readRunningSandboxes } from '../sandbox/running-sandboxes.ts';
+} from '../places/sandbox/labs.ts';
+import {
+  formatSandboxAccessHint,
+  type RunningSandbox,
+  readRunningSandboxes,
+} from '../places/sandbox/running-sandboxes.ts';
 import { getStoredLabConfig } from './find-lab.ts';
 import { parseSelectedLabFile, loadLabConfig } from './lab-file.ts';
 import {
@@ -29,7 +33,7 @@ import {
   readSandboxHypervisor,
   isSameMachine,
   withMachineConnection,
-} from './machines.ts';
+} from '../places/sandbox/machine-connection.ts';
 import { parseCreatorDirectory, sandboxCreatorFilePath } from './creator-file.ts';
 import { type LabRegistryEntry, readLabRegistry, type MachineRegistryEntry, readMachineRegistry } from './registry.ts';
 import { getSshLogin, parseHostLocation } from './host-location.ts';

@@ -5,13 +5,13 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { Lab } from '../config/lab.ts';
 import { createDirectory } from '../util/create-directory.ts';
-import { getLabStateDirectory } from '../sandbox/machines.ts';
+import { getLabStateDirectory } from '../places/sandbox/machines.ts';
 import { formatLabLocation } from './host-location.ts';
 
 /*
  * The lab registry: local records of where to look for labs and images. It is never authoritative about whether a
  * lab exists or is running, but it is the proof that lab created the files in a custom `directory`
- * (context/sandbox-directory.ts).
+ * (places/sandbox/directory.ts).
  */
 
 const labEntrySchema = z.object({

@@ -8,7 +8,7 @@ import { createTempDirectory } from './process.ts';
 import { plantSecret, secretCommands, secretSettings } from '../model/sample-secrets.ts';
 import { inspect } from 'node:util';
 import { openLab } from '../../src/index.ts';
-import { planFileFetch } from '../../src/images/fetch-file.ts';
+import { planFileFetch } from '../../src/steps/images/fetch-file.ts';
 
 beforeEach(forgetSecrets);
 

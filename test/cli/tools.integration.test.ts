@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { renderSshConfig } from '../../src/api/ssh-config.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { buildSshMultiplexingArgs } from '../../src/experiment/programs/test-environment.ts';
 import { createTempDirectory } from './process.ts';
 

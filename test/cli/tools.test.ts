@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { awaitExitCode } from '../../src/cli/remote-shell.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { renderTestHostsFile } from '../../src/experiment/programs/test-environment.ts';
 import { startProgram } from '../../src/hosts/programs.ts';
 import { removeLocalLabState, journalPath, linkSshDirectory, sshDirectoryPath } from '../../src/labs/registry.ts';
-import { getLabStateDirectory } from '../../src/sandbox/machines.ts';
+import { getLabStateDirectory } from '../../src/places/sandbox/machines.ts';
 import { runLab } from './in-process.ts';
 import { createRunningLabCopy, createTempDirectory } from './process.ts';
 

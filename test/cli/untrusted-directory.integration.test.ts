@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { withLabContext } from '../../src/context/context.ts';
-import { assertDirectoryTrusted, confirmDirectory } from '../../src/context/sandbox-directory.ts';
-import type { Question, Session } from '../../src/context/session.ts';
+import { withLabContext } from '../../src/labs/open.ts';
+import { assertDirectoryTrusted, confirmDirectory } from '../../src/places/sandbox/directory.ts';
+import type { Question, Session } from '../../src/labs/session.ts';
 import { confirmTestsAndPickWorkers } from '../../src/experiment/test-runner/run-tests.ts';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { HostConnectionPool } from '../../src/hosts/connection-pool.ts';
@@ -11,7 +11,7 @@ import { findLab } from '../../src/labs/find-lab.ts';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
 import { machineRegistryEntryPath, writeRegistryEntry } from '../../src/labs/registry.ts';
 import { DeclinedError } from '../../src/model/errors.ts';
-import { applyDirectoryOverride, getLocalMachine } from '../../src/sandbox/machines.ts';
+import { applyDirectoryOverride, getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { commandArguments, createHome, unusedImage } from './home-fixture.ts';
 import { snapshotTree } from './process.ts';
 

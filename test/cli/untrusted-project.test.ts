@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
-import { listFilesOutsideProject } from '../../src/context/outside-files.ts';
+import { listFilesOutsideProject } from '../../src/api/preflight/outside-files.ts';
 import { runLab } from './in-process.ts';
 import { createTempDirectory, snapshotTree } from './process.ts';
 

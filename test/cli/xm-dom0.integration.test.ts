@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { getCookbookFile } from '../../src/labs/cookbook.ts';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
-import { seedSimulatedHost } from '../../src/simulator/index.ts';
+import { seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import { runLab } from './in-process.ts';
 import { createTempDirectory } from './process.ts';
 import { runOnTerminal } from './run-on-terminal.ts';

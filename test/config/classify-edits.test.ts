@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { classifyEdits, describeEdit, type GuestStates } from '../../src/config/classify-edits.ts';
 import { editRules } from '../../src/config/schema/edit-effects.ts';
-import { parseLab, tryParseLabConfig } from '../../src/drivers/parse-lab.ts';
+import { parseLab, tryParseLabConfig } from '../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { allKeys, findEditRule } from '../reference/keys.ts';
 

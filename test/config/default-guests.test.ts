@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_LAB_SOURCE } from '../../src/config/lab.ts';
 import { formatPatchedYamlLines } from '../../src/config/config-patch.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 test.each(['', '# later\n', '---\n', '~', '{}', 'name: lolcats'])('%j is the default lab', (source) => {
   expect(parseLab(source, 'lab.yaml')).toEqual({ ...parseLab(...DEFAULT_LAB_SOURCE), source });

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { buildGuestHardware } from '../../src/drivers/hypervisors/hardware.ts';
 import { editDomainXml } from '../../src/formats/domain-xml.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLabResolver } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver } from '../../src/labs/parse-lab.ts';
 
 test("a guest is always placed on one of the lab's hosts, whatever a host reports", () => {
   // Guest locations come from the hosts' Pacemaker configuration. `local` is the machine that runs lab.

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidInputError } from '../../src/model/errors.ts';
-import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
 
 /** Returns parseLab's error message, one line per error or hint. */
 function getErrorLines(text: string): string[] {

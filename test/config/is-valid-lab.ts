@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { InvalidInputError } from '../../src/model/errors.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 /** CPU time, because other tests may delay this one. The slowest input within the limits takes less. */
 const LIMIT_MS = 8000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { getLabLayout, listLayoutEdits } from '../../src/config/layout.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 const toLayout = (yaml: string) => getLabLayout(parseLab(`hypervisor: container\n${yaml}`, 'lab.yaml'));
 const listEditsTo = (yaml: string) => listLayoutEdits(toLayout('guests: [a, b]'), toLayout(yaml));

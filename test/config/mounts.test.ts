@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { listFilesOutsideProject } from '../../src/context/outside-files.ts';
-import { createLabResolver } from '../../src/drivers/parse-lab.ts';
+import { listFilesOutsideProject } from '../../src/api/preflight/outside-files.ts';
+import { createLabResolver } from '../../src/labs/parse-lab.ts';
 import { getTestSnapshotName } from '../../src/experiment/test-runner/resettable-cluster.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 
 /** Creates a project with the file `code/agent` and lab's state directory `state`. */
 function createProject() {

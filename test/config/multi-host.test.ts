@@ -4,8 +4,8 @@ import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { findVirtdConfigMismatch } from '../../src/drivers/fencing/fence-virtd/checks.ts';
 import { renderFenceVirtConf } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
-import { createLabResolver, tryParseLabConfig } from '../../src/drivers/parse-lab.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { createLabResolver, tryParseLabConfig } from '../../src/labs/parse-lab.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 
 const userHostsYaml = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu:///system}
 network: {bridge: br0}

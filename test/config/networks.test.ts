@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { getDrivers } from '../../src/drivers/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { listGuestNics, getEgressSettings } from '../../src/config/networks.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';

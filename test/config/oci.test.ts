@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { listRequiredGuestPrograms } from '../../src/drivers/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { findMissingImagePrograms } from '../../src/drivers/systems/missing-programs.ts';
 import { toSkopeoReference, listOciSources } from '../../src/config/oci.ts';
 

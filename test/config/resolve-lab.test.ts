@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, test } from 'vitest';
 import { DEFAULT_LAB_SOURCE, type Lab } from '../../src/config/lab.ts';
 import { getTokenTimeoutMs } from '../../src/config/token-timeout.ts';
-import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 
 const MiB = 1024 ** 2;
 const GiB = 1024 ** 3;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 const parseGuests = (yaml: string) => parseLab(`guests: ${yaml}`, 'lab.yaml').guests;
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { DEFAULT_LAB_SOURCE } from '../../src/config/lab.ts';
 import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/initial-lab-yaml.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { formatPatchedYamlLines, parseForEditing } from '../../src/config/config-patch.ts';
 import { parseYamlSource } from '../../src/config/yaml-source.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { redactSecrets } from '../../src/model/redact.ts';
 
 const parse = (text: string) => parseLab(text, 'lab.yaml');

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { diagnoseFindings } from '../../src/doctor/run-checks.ts';
-import { parseMulticastGroupNics } from '../../src/doctor/checks/multicast.ts';
+import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
+import { parseMulticastGroupNics } from '../../src/drivers/checks/multicast.ts';
 import { type NullRequestResult, diagnoseNullRequest } from '../../src/drivers/fencing/diagnose-request.ts';
 import { fenceVirtdDaemonInfo } from '../../src/drivers/fencing/fence-virtd/index.ts';
-import type { Finding } from '../../src/doctor/checks/check.ts';
-import { parseCibSeconds } from '../../src/drivers/clusters/pacemaker/fencing-checks.ts';
+import type { Finding } from '../../src/drivers/checks/check.ts';
+import { parseCibSeconds } from '../../src/drivers/clusters/pacemaker/fencing/checks.ts';
 import { type Guest, scopeLabToHost } from '../../src/config/lab.ts';
 import { lab } from '../simulator/world.ts';
 import { renderMaddrOutput } from './helpers.ts';

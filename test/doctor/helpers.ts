@@ -1,6 +1,6 @@
-import { collectDoctorFindings } from '../../src/context/diagnosis.ts';
-import type { Finding } from '../../src/doctor/checks/check.ts';
-import { diagnoseFindings } from '../../src/doctor/run-checks.ts';
+import { collectDoctorFindings } from '../../src/api/diagnosis/diagnose-run.ts';
+import type { Finding } from '../../src/drivers/checks/check.ts';
+import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import type { Host, HostPool } from '../../src/model/host.ts';
 import { lab as debianLab, type TestWorld } from '../simulator/world.ts';
 

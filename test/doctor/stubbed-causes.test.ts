@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { collectDoctorFindings } from '../../src/context/diagnosis.ts';
-import { diagnoseFindings } from '../../src/doctor/run-checks.ts';
+import { collectDoctorFindings } from '../../src/api/diagnosis/diagnose-run.ts';
+import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import { NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import type { HostPool } from '../../src/model/host.ts';
 import { kvmLab as lab, createRunningKvmLab } from '../simulator/kvm-world.ts';

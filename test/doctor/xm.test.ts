@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { addRootCauseToEvidence } from '../../src/context/diagnosis.ts';
+import { addRootCauseToEvidence } from '../../src/api/diagnosis/diagnose-run.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
 import { createSshError } from '../../src/hosts/ssh-error.ts';
 import { getCookbookLab, createRedHatWorld, createRunningRedHatLab } from '../simulator/red-hat/world.ts';

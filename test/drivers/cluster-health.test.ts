@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readClusterProblemsOrFailure } from '../../src/drivers/cluster-health.ts';
 import type { ClusterView } from '../../src/drivers/clusters/view.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { LabError } from '../../src/model/errors.ts';
 import type { HostReader } from '../../src/model/host.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { canRunInContainers, parseLab } from '../../src/drivers/parse-lab.ts';
+import { canRunInContainers, parseLab } from '../../src/labs/parse-lab.ts';
 import { requireSupportedHostCpu } from '../../src/drivers/hypervisors/kvm/index.ts';
 import type { HostReaders } from '../../src/model/step.ts';
 

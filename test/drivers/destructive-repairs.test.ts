@@ -3,7 +3,7 @@ import type { Disk } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { ensureQdiskInitialised } from '../../src/drivers/clusters/cman/quorum-disk.ts';
 import { ensureUnusedRootfsRemoved } from '../../src/drivers/hypervisors/container/rootfs.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { $, describeChange } from '../../src/model/change.ts';
 import type { Argv, CommandResult, HostReader } from '../../src/model/host.ts';
 import type { Task } from '../../src/model/step.ts';

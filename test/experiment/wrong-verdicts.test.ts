@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { deriveServiceEndpoints } from '../../src/experiment/observer/endpoints.ts';
 import { parseServiceLab } from '../drivers/clusters/service-fixture.ts';
 import { markUnanswered, readOperation, writeOperation } from './client-operations.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
 import { renderFenceVirtConf, parseFenceVirtSettings } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
-import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import { parseQdiskLabel } from '../../src/drivers/clusters/cman/quorum-disk.ts';
 import {
@@ -10,7 +10,7 @@ import {
   renderSbdDefaults,
   buildSbdGuestFiles,
   getSbdTimeouts,
-} from '../../src/drivers/clusters/pacemaker/quorum-disk.ts';
+} from '../../src/drivers/clusters/pacemaker/cluster/quorum-disk.ts';
 import { renderTestCorosyncConf } from '../drivers/clusters/pacemaker/corosync-conf-fixture.ts';
 
 const nodes = [

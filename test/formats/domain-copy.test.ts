@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type RewriteOptions, rewriteDomainFile } from '../../src/api/rewrite.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { buildGuestHardware } from '../../src/drivers/hypervisors/hardware.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { getPrimaryGuest } from '../../src/config/lab.ts';

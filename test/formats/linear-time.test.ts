@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { formatFileDiff } from '../../src/formats/change-output.ts';
-import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
 import { parseYamlSource } from '../../src/config/yaml-source.ts';
-import { listResourceFilePackages } from '../../src/drivers/clusters/pacemaker/resource-file-format.ts';
-import { parseScriptFenceDevices } from '../../src/drivers/clusters/pacemaker/user-fence-devices.ts';
-import { listVirtualIps } from '../../src/drivers/clusters/pacemaker/virtual-ips.ts';
+import { listResourceFilePackages } from '../../src/drivers/clusters/pacemaker/resource-file/format.ts';
+import { parseScriptFenceDevices } from '../../src/drivers/clusters/pacemaker/fencing/user-devices.ts';
+import { listVirtualIps } from '../../src/drivers/clusters/pacemaker/resource-file/virtual-ips.ts';
 import { parseLvmRootOffset } from '../../src/facts/image-root.ts';
 import { findUserAppendedText, renderMarkerLine, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
 import { redactSecrets } from '../../src/model/redact.ts';

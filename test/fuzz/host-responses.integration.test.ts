@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { formatFileDiff } from '../../src/formats/change-output.ts';
-import { diagnoseFindings, runDoctorChecks } from '../../src/doctor/run-checks.ts';
+import { diagnoseFindings, runDoctorChecks } from '../../src/api/diagnosis/run-checks.ts';
 import { createStepReaders } from '../../src/engine/readers.ts';
 import { computePlan } from '../../src/engine/plan.ts';
 import type { Journal } from '../../src/engine/journal.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { renderClusterConf } from '../../src/formats/cluster-conf.ts';
-import { renderFencingCibConfig } from '../../src/drivers/clusters/pacemaker/desired-resources.ts';
+import { renderFencingCibConfig } from '../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { fenceXvmAgent } from '../../src/drivers/fencing/fence-xvm.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 /* The seed corpus: parser input from a working lab. */
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { planFileFetch } from '../../src/images/fetch-file.ts';
+import { planFileFetch } from '../../src/steps/images/fetch-file.ts';
 
 test('a missing image URL fails with the server’s response, not with a later sha256 mismatch', async () => {
   const server = createServer((_, response) => response.writeHead(404).end('not here')).listen(0, '127.0.0.1');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
-import { fetchOciImageCommand, readOciImageDigest } from '../../src/images/oci/index.ts';
+import { fetchOciImageCommand, readOciImageDigest } from '../../src/places/sandbox/oci/index.ts';
 import { runLab } from '../cli/in-process.ts';
 import { createTempDirectory } from '../cli/process.ts';
 

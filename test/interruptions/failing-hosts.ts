@@ -9,8 +9,8 @@ import type {
   CommandResult,
   CommandOptions,
 } from '../../src/model/host.ts';
-import { CommandAbortedError } from '../../src/simulator/command-aborted-error.ts';
-import { wrapHosts } from '../../src/simulator/wrap-hosts.ts';
+import { CommandAbortedError } from '../../src/places/simulator/command-aborted-error.ts';
+import { wrapHosts } from '../../src/places/simulator/wrap-hosts.ts';
 import { assertExited, assertSucceeded } from '../../src/util/run-or-throw.ts';
 
 /** Failures that hit the Nth mutating command, including those of test steps. */

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { parseInterruption } from '../../src/engine/apply.ts';
 import { createFailingHosts, parseHostInterruption } from './failing-hosts.ts';
-import { wrapHosts } from '../../src/simulator/wrap-hosts.ts';
+import { wrapHosts } from '../../src/places/simulator/wrap-hosts.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { executeRun } from '../../src/engine/scheduler.ts';
-import { getSeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/simulator/index.ts';
+import { getSeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import type { EngineEvent, StepEvent } from '../../src/model/event.ts';
 import type { FileReader } from '../../src/model/host.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { type FreshVariant, snapshotWorld } from './kill-points.ts';
 
 /* Runs labs in-process, because process startup would dominate hundreds of interruptions with two runs each. */

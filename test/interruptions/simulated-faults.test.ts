@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { SimulatedFaults } from '../../src/simulator/simulated-faults.ts';
+import type { SimulatedFaults } from '../../src/places/simulator/simulated-faults.ts';
 import { createDom0, inProcessLabs, runInProcess } from './in-process.ts';
 import { type FreshVariant, snapshotWorld } from './kill-points.ts';
 

@@ -5,7 +5,7 @@ import { createContainerSnapshotter } from '../../src/drivers/hypervisors/contai
 import { restoreSnapshotCommand } from '../../src/drivers/hypervisors/kvm/restore.ts';
 import { saveSnapshotCommand } from '../../src/drivers/hypervisors/kvm/save.ts';
 import { createKvmSnapshotter } from '../../src/drivers/hypervisors/kvm/snapshots.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { task } from '../../src/steps/task.ts';
 import { createSnapshotHost, getFreezerPath, scriptInterruptions } from './snapshot-host.ts';
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import type { Argv } from '../../src/model/host.ts';
 import type { Lab } from '../../src/config/lab.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { snapshotTree } from '../cli/process.ts';
 import { createDom0, createSimulatedHosts, inProcessLabs, runInProcess } from './in-process.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { buildCliProgram } from '../../src/cli/main.ts';
 import { readJourneys } from './journey.ts';
 import { adaptToKvm } from './masks.ts';

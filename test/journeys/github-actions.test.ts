@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { engines } from '../../package.json';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { ensureMinimalDebian } from '../real/machine.ts';
 import { defaultRelease } from '../real/release.ts';
 import { startLocalRegistry } from '../npm-registry.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../src/model/secrets.ts';
 import { describeRemovedLines } from '../../src/util/removed-lines.ts';
 import { plantSecret, secretCommands, secretSettings } from './sample-secrets.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 beforeEach(forgetSecrets);
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { toInlineScript } from '../../src/model/sh.ts';
-import systemCalls from '../../src/namespaces/system-calls.pl';
+import systemCalls from '../../src/hosts/namespaces/system-calls.pl';
 
 const perl = (code: string) => execa('perl', ['-e', `${toInlineScript(systemCalls)}\n${code}`], { reject: false });
 
@@ -23,5 +23,5 @@ test('each program that makes system calls takes their numbers from the table', 
     return /\bsyscall\b/.test(code);
   });
 
-  expect(callers).toEqual(['namespaces/system-calls.pl']);
+  expect(callers).toEqual(['hosts/namespaces/system-calls.pl']);
 });

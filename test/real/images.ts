@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 
 /** lab.yaml fragments for the kinds of lab whose images several tests share. */
 export const labKinds = {

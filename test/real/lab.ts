@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
 import { libvirtUri } from '../../src/config/lab.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { runScript } from './shell.ts';
 
 /*

@@ -4,12 +4,12 @@ import { basename, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import type { Argv } from '../../src/model/host.ts';
 import { quoteArgv } from '../../src/util/quote.ts';
-import { startSandboxDetachedArgv } from '../../src/sandbox/host/start.ts';
-import { killSandboxHostCommand } from '../../src/sandbox/host/stop.ts';
-import { inUserNamespaceArgv } from '../../src/sandbox/namespaces.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { startSandboxDetachedArgv } from '../../src/places/sandbox/host/start.ts';
+import { killSandboxHostCommand } from '../../src/places/sandbox/host/stop.ts';
+import { inUserNamespaceArgv } from '../../src/places/sandbox/namespaces.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { sh } from '../../src/model/sh.ts';
-import imageHelpersScript from '../../src/sandbox/image-helpers.sh';
+import imageHelpersScript from '../../src/places/sandbox/image-helpers.sh';
 import { defaultRelease } from './release.ts';
 
 /** These units would change settings and devices of the machine that runs the test. */

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 
 /* Builds OCI images with nothing lab-specific in them. */
 

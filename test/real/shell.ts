@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import { withLabContext } from '../../src/context/context.ts';
+import { withLabContext } from '../../src/labs/open.ts';
 
 /** The path to a lab.yaml, and an environment whose XDG_STATE_HOME holds the lab's state. */
 export interface LabLocation {

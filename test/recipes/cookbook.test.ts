@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { describeChange } from '../../src/model/change.ts';
 import { createTempDirectory } from '../cli/process.ts';
-import { seedSimulatedHost } from '../../src/simulator/index.ts';
+import { seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import { openWorld } from '../simulator/red-hat/world.ts';
 import { runTestChapters } from '../simulator/run-chapters.ts';
 

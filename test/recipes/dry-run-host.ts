@@ -1,13 +1,13 @@
 import { expect } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { type BasicChange, describeChange } from '../../src/model/change.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import { createTempDirectory } from '../cli/process.ts';
-import { type SeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/simulator/index.ts';
+import { type SeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import { runTestChapters } from '../simulator/run-chapters.ts';
 
 /** Returns the lines that identify a change: its command, its path or each part of its description. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { stopGuestsChapter } from '../../recipes/runs/down.ts';
-import type { SeedOptions } from '../../src/simulator/index.ts';
+import type { SeedOptions } from '../../src/places/simulator/index.ts';
 import { createDryRunHost, redHatSeed } from './dry-run-host.ts';
 
 /* The dry run must show each change of the real run, in the same step. */

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { chapterIds, stepIds } from '../../src/model/ids.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 
 /** Patterns that match a reference to a chapter number in code or comments. */
 const chapterNumberPatterns = [

@@ -1,5 +1,5 @@
 import { type EditRule, editRules } from '../../src/config/schema/edit-effects.ts';
-import { getLabJsonSchema } from '../../src/drivers/parse-lab.ts';
+import { getLabJsonSchema } from '../../src/labs/parse-lab.ts';
 import { inlineCode, markdownTable } from './markdown.ts';
 
 /** The parts of a JSON Schema that the page shows. */

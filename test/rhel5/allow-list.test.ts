@@ -16,7 +16,7 @@ test.each([...rejectedCommands, sh('#!/bin/sh\n# new.sh\ntrue')].map((argv) => [
       .catch((thrown: unknown) => thrown);
 
     expect(error).not.toBeInstanceOf(LabError);
-    expect(error).toMatchObject({ message: expect.stringContaining('src/simulator/red-hat/allow-list.ts') });
+    expect(error).toMatchObject({ message: expect.stringContaining('src/places/simulator/red-hat/allow-list.ts') });
   },
 );
 

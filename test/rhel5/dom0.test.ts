@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { parseDom0MinimumMiB } from '../../src/drivers/hypervisors/xen-xm/xend-config.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { getCookbookFile, formatCookbookCopyCommand } from '../../src/labs/cookbook.ts';
 import { listChapterSteps } from '../../src/model/step.ts';
 import { createTempDirectory } from '../cli/process.ts';

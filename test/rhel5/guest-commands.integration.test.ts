@@ -17,7 +17,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { copyFiles } from '../../src/api/copy.ts';
 import { buildRelayArgv, relayConnection } from '../../src/api/relay.ts';
 import { getPrimaryGuest } from '../../src/config/lab.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { applyChange } from '../../src/engine/apply.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
 import waitForPingLossScript from '../../src/experiment/faults/wait-for-ping-loss.sh';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { allowedScripts } from '../../src/simulator/red-hat/allow-list.ts';
+import { allowedScripts } from '../../src/places/simulator/red-hat/allow-list.ts';
 
 /** The scripts and directories under src/ that never run on a RHEL 5 dom0 or guest, by reason. */
 const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
@@ -13,7 +13,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
     'hosts/filter-login-output.sh',
     'hosts/send-heartbeats.sh',
   ],
-  'needs a sandbox': ['namespaces/', 'sandbox/', 'steps/trees/archive.sh', 'steps/trees/sync-tree.sh'],
+  'needs a sandbox': ['hosts/namespaces/', 'places/sandbox/', 'steps/trees/archive.sh', 'steps/trees/sync-tree.sh'],
   'needs another toolstack': [
     'drivers/hypervisors/begin-save.sh',
     'drivers/hypervisors/container/',
@@ -34,8 +34,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'needs Debian or OCI guests': [
     'drivers/systems/debian/',
     'drivers/systems/set-addresses.sh',
-    'images/add-packages.sh',
-    'images/oci/',
+    'steps/images/add-packages.sh',
     'steps/mounts/',
   ],
   'needs Pacemaker or cluster.health': [
@@ -52,7 +51,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
     'util/run-isolated.sh',
   ],
   'needs systemd or unshare(1) on the host': [
-    'doctor/checks/probe-firewall.pl',
+    'drivers/checks/probe-firewall.pl',
     'experiment/faults/wait-for-dropped-packet.sh',
   ],
 };

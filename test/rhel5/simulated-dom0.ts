@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { seedSimulatedHost } from '../../src/simulator/index.ts';
+import { seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import { runLab } from '../cli/in-process.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { splitWords } from '../simulator/red-hat/world.ts';

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { renderSshConfig } from '../../src/api/ssh-config.ts';
 import { buildGuestSshArgs } from '../../src/drivers/guest-login.ts';
-import { assertAllowedOnRhel5 } from '../../src/simulator/red-hat/assert-allowed.ts';
+import { assertAllowedOnRhel5 } from '../../src/places/simulator/red-hat/assert-allowed.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { sshdPath } from '../hosts/sshd.ts';
 import { getCookbookLab } from '../simulator/red-hat/world.ts';

@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { allowedScripts } from '../../src/simulator/red-hat/allow-list.ts';
+import { allowedScripts } from '../../src/places/simulator/red-hat/allow-list.ts';
 import { quoteArgv } from '../../src/util/quote.ts';
 import { rejectedCommands } from './rejected-commands.ts';
 import { useRhel5Userland } from './userland.ts';

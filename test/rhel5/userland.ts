@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { type HostChannel, localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { wrapArgvWithWorkLock } from '../../src/hosts/work-lock.ts';
-import { allowedPrograms, optionalPrograms } from '../../src/simulator/red-hat/allow-list.ts';
+import { allowedPrograms, optionalPrograms } from '../../src/places/simulator/red-hat/allow-list.ts';
 import { quoteShellWord } from '../../src/util/quote.ts';
 
 const wrapperPath = join(import.meta.dirname, 'wrapper.bash');

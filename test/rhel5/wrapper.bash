@@ -1,11 +1,11 @@
 #!/bin/bash
 # Makes a Debian program behave like RHEL 5's. userland.ts sets the variables below, then includes this file.
-# The arguments are checked as in src/simulator/red-hat/assert-allowed.ts.
+# The arguments are checked as in src/places/simulator/red-hat/assert-allowed.ts.
 : "${program:?}" "${real:?}" "${options?}" "${operand_pattern?}" "${runs_command?}" "${optional:?}" "${rejections:?}"
 
 # Rejections are also logged, because a script may discard errors.
 reject() {
-  echo "$program: $1 is not on the RHEL 5 allow list (src/simulator/red-hat/allow-list.ts)" >&2
+  echo "$program: $1 is not on the RHEL 5 allow list (src/places/simulator/red-hat/allow-list.ts)" >&2
   echo "$program $1" >> "$rejections"
   exit 1
 }

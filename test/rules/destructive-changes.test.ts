@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { buildCliProgram } from '../../src/cli/main.ts';
 import { createTrackedDirectory, writeTrackedFile } from '../../src/experiment/report/manifest.ts';
 import { createReportDirectory, writeReportIndex } from '../../src/experiment/report/reports.ts';
-import { getSandboxPaths } from '../../src/sandbox/host/paths.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { getSandboxPaths } from '../../src/places/sandbox/host/paths.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { runLab } from '../cli/in-process.ts';
 import { createTestEnvironment, createTempDirectory, snapshotTree } from '../cli/process.ts';
 import { findMatchingSources } from './sources.ts';
@@ -33,8 +33,15 @@ test("only the listed source files modify the user's machine directly", () => {
       ],
       'experiment/random-faults/random-faults',
       // These write only to lab's state directory.
-      ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
-      ...['experiment/run/recording', 'experiment/programs/test-environment', 'experiment/test-runner/suite-snapshot'],
+      ...[
+        'api/destroy',
+        'places/sandbox/prune',
+        'api/preflight/outside-files',
+        'engine/journal',
+        'hosts/ssh',
+        'labs/registry',
+      ],
+      ...['experiment/run/recording', 'experiment/programs/test-environment', 'labs/last-suite'],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

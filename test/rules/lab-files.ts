@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 import { hypervisorDrivers } from '../../src/drivers/index.ts';
-import { createLabResolver } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver } from '../../src/labs/parse-lab.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { allKeys } from '../reference/keys.ts';
 

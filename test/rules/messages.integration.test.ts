@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { getOuterSandboxLab } from '../../src/context/places/sandbox.ts';
+import { getOuterSandboxLab } from '../../src/places/sandbox/provider.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { allHypervisors, file, tryResolveLab, samples, buildLabConfig } from './lab-files.ts';
 

@@ -9,8 +9,8 @@ import restoreVms from '../../src/drivers/hypervisors/kvm/restore.sh';
 import saveVms from '../../src/drivers/hypervisors/kvm/save.sh';
 import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
-import finishImage from '../../src/sandbox/finish-image.sh';
-import copyCachedImageScript from '../../src/sandbox/copy-cached-image.sh';
+import finishImage from '../../src/places/sandbox/finish-image.sh';
+import copyCachedImageScript from '../../src/places/sandbox/copy-cached-image.sh';
 import { cleanExitResult, createFakeHostRoot } from '../drivers/hypervisors/fake-host.ts';
 
 /*

@@ -7,9 +7,9 @@ import { HostConnectionPool } from '../../src/hosts/connection-pool.ts';
 import { type Change, command } from '../../src/model/change.ts';
 import { InterruptedError } from '../../src/model/errors.ts';
 import { sh } from '../../src/model/sh.ts';
-import { removeSandboxDirArgv } from '../../src/sandbox/namespaces.ts';
-import { ensureCachedImage } from '../../src/sandbox/cached-image.ts';
-import { getLocalMachine } from '../../src/sandbox/machines.ts';
+import { removeSandboxDirArgv } from '../../src/places/sandbox/namespaces.ts';
+import { ensureCachedImage } from '../../src/places/sandbox/cached-image.ts';
+import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { createEngineHarness } from '../engine/harness.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { getGuestImageSpec } from '../../src/drivers/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
-import { createDom0ImageSpec } from '../../src/sandbox/dom0/image.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
+import { createDom0ImageSpec } from '../../src/places/sandbox/dom0/image.ts';
 
 test('dom0 loads its NIC driver before networking starts', () => {
   const { archive } = parseLab('guests: {molly: {}}', 'lab.yaml');

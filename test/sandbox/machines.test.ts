@@ -1,7 +1,7 @@
 import { machine } from 'node:os';
 import { expect, test } from 'vitest';
 import type { Argv, HostReader } from '../../src/model/host.ts';
-import { readRemoteMachine, applyDirectoryOverride } from '../../src/sandbox/machines.ts';
+import { readRemoteMachine, applyDirectoryOverride } from '../../src/places/sandbox/machines.ts';
 
 /** Creates a machine with the given CPU architecture and the user ada. */
 function createFakeMachine(architecture: string, hasMmdebstrap: boolean): HostReader {

@@ -1,8 +1,8 @@
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import type { Change } from '../../src/model/change.ts';
 import type { HostReader } from '../../src/model/host.ts';
 import type { HostReaders, Step, Task } from '../../src/model/step.ts';
-import { sandboxChapter } from '../../src/sandbox/host/steps.ts';
+import { sandboxChapter } from '../../src/places/sandbox/host/steps.ts';
 
 /** The two-guest lab that `sandboxSteps` provisions. */
 export const sandboxLab = parseLab('name: box\nguests: {molly: {}, frederick: {}}', 'lab.yaml');

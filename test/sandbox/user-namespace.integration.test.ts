@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { inUserNamespaceArgv } from '../../src/sandbox/namespaces.ts';
+import { inUserNamespaceArgv } from '../../src/places/sandbox/namespaces.ts';
 
 /* Kernels that restrict user namespaces exempt the processes with CAP_SYS_ADMIN, and not those that root started. */
 

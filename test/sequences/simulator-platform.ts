@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
-import type { SimulatorState } from '../../src/simulator/state.ts';
+import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runLab } from '../cli/in-process.ts';
 import { runLabProcess } from '../cli/process.ts';
 import type { LabConfig } from '../rules/lab-files.ts';

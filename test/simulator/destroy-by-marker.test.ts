@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { renderMarkerLine, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
 import { describeDestructiveChanges } from '../../src/model/change.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';

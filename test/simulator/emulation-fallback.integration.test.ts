@@ -3,10 +3,10 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { partialClusterChapter } from '../../recipes/runs/partial-cluster.ts';
-import { createStallOptions } from '../../src/context/diagnosis.ts';
+import { createStallOptions } from '../../src/api/diagnosis/diagnose-run.ts';
 import type { Step, Task } from '../../src/model/step.ts';
-import { listDoctorChecks, diagnoseFindings } from '../../src/doctor/run-checks.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { listDoctorChecks, diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
 import { createTestWorld, getWorldReaders, createPreparedWorld, type TestWorld } from './world.ts';
 

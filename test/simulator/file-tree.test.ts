@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FileTree } from '../../src/simulator/file-tree.ts';
+import { FileTree } from '../../src/places/simulator/file-tree.ts';
 
 /* Paths on a simulated host must resolve inside its root directory or one of its mounts. */
 

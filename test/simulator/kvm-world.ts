@@ -1,4 +1,4 @@
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { createTestWorld, lab, createRunningLab } from './world.ts';
 
 /* The fixture for libvirt and fence_virtd tests: a KVM host with an existing bridge. */

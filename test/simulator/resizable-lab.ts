@@ -7,15 +7,15 @@ import { buildRecipeChapters } from '../../recipes/index.ts';
 import { stopGuestsChapter } from '../../recipes/runs/down.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { executeRun } from '../../src/engine/scheduler.ts';
-import { SimulatedHosts, seedSimulatedHost } from '../../src/simulator/index.ts';
+import { SimulatedHosts, seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import type { BasicChange } from '../../src/model/change.ts';
 import type { StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
-import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
-import type { SimulatorState } from '../../src/simulator/state.ts';
+import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runToExit } from '../../src/util/run-or-throw.ts';
 
 /* An in-process lab on a simulated dom0 whose guest list can change between runs. */

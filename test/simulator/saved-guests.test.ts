@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
 import { createKvmWorld, kvmLab, createRunningKvmLab } from './kvm-world.ts';
 

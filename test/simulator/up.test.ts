@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
-import type { SimulatorState } from '../../src/simulator/state.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
+import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runTestChapters, snapshotDom0Files } from './run-chapters.ts';
 
 import { createTestWorld, lab, createRunningLab } from './world.ts';

@@ -7,15 +7,15 @@ import { buildRecipeChapters } from '../../recipes/index.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { executeRun } from '../../src/engine/scheduler.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
-import { getSeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/simulator/index.ts';
+import { getSeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import type { EngineEvent, StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Argv } from '../../src/model/host.ts';
 import type { HostReaders } from '../../src/model/step.ts';
 import type { Guest, Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { copyFixture } from '../shared-fixtures.ts';
-import type { SimulatorState } from '../../src/simulator/state.ts';
+import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runToExit } from '../../src/util/run-or-throw.ts';
 
 export const lab = parseLab(

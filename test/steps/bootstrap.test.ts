@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { selectRestartChapters } from '../../recipes/runs/parts.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { applyChange } from '../../src/engine/apply.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
 import { type Change, isUserCommand } from '../../src/model/change.ts';

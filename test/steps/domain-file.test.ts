@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import type { HostReader } from '../../src/model/host.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { ensureGuestDomainFile } from '../../recipes/4-guest-definitions.ts';
 import { getPrimaryGuest, type Lab } from '../../src/config/lab.ts';
 import { getBaseDomainFilePath } from '../../recipes/hosts/base-domain-file.ts';

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { formatChange } from '../../src/formats/change-output.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
 import { buildUserScriptCommand } from '../../src/steps/user-script.ts';
 import type { Change } from '../../src/model/change.ts';

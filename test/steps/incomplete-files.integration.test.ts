@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, truncateSyn
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
 import { runLab } from '../cli/in-process.ts';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { executeDryRun, executeRun } from '../../src/engine/scheduler.ts';
 import { describeChange } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { describeChange, isNotice } from '../../src/model/change.ts';
 import { createLocalGuestFixture } from './local-guest.ts';
 

@@ -1,4 +1,4 @@
-import { appendLabSelectionFlags } from '../../context/session.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { runLabCheck } from '../../experiment/check/run-check.ts';
 import { agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';

@@ -1,11 +1,11 @@
 import { getGuestByName } from '../../config/lab.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { readIfReachable, LabError } from '../../model/errors.ts';
-import { withLabContext } from '../../context/context.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { runWithInheritedStdio } from '../remote-shell.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../context/simulation.ts';
+import { assertNotSimulated } from '../../labs/simulation.ts';
 
 export const command = createLabCliCommand()
   .argument('<guest>')

@@ -1,13 +1,13 @@
 import { copyFiles, parseCopyLocations } from '../../api/copy.ts';
-import { withLabContext } from '../../context/context.ts';
-import { assertNotInterrupted } from '../../context/session.ts';
+import { withLabContext } from '../../labs/open.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import { warnIfGuestUnresponsive } from '../remote-shell.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { readProgressLine } from '../progress-line.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../context/simulation.ts';
+import { assertNotSimulated } from '../../labs/simulation.ts';
 
 export const command = createLabCliCommand(`
 Copies files and directories recursively, preserving modes, timestamps, links and sparse files.

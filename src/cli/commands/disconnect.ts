@@ -1,6 +1,6 @@
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
-import { listSharedConnectionNames } from '../../context/places/user-hosts.ts';
+import { listSharedConnectionNames } from '../../places/user-hosts/provider.ts';
 import { closeSshConnection } from '../../hosts/ssh.ts';
 import { formatLabLocation } from '../../labs/host-location.ts';
 

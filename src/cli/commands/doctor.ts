@@ -1,7 +1,7 @@
 import { runDoctor } from '../../api/doctor.ts';
-import type { DoctorReport } from '../../doctor/run-checks.ts';
-import { appendLabSelectionFlags } from '../../context/session.ts';
-import { type Finding, formatFixCommand } from '../../doctor/checks/check.ts';
+import type { DoctorReport } from '../../api/diagnosis/run-checks.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
+import { type Finding, formatFixCommand } from '../../drivers/checks/check.ts';
 import type { BasicChange } from '../../model/change.ts';
 import { toPlainText } from '../../util/text.ts';
 import { toChangeRecord } from '../../formats/change-output.ts';

@@ -1,5 +1,5 @@
 import { stopLab } from '../../api/down.ts';
-import type { CommonRunOptions } from '../../context/run.ts';
+import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { createFullPlanOption, createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 

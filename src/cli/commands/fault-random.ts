@@ -1,4 +1,4 @@
-import { appendLabSelectionFlags } from '../../context/session.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { FaultCommandArgs } from '../../experiment/run/run-fault-test.ts';
 import { quoteArgv } from '../../util/quote.ts';

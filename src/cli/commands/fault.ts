@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { endFaults } from '../../experiment/faults/end.ts';
 import { injectFault } from '../../experiment/faults/inject.ts';
-import { type LabContext, withLabContext } from '../../context/context.ts';
+import { type LabContext, withLabContext } from '../../labs/open.ts';
 import { faultsByName } from '../../experiment/faults/all.ts';
 import type { Fault } from '../../experiment/faults/fault.ts';
 import { readFaultDescriptions } from '../../steps/active-faults.ts';

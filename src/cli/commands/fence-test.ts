@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { runNoOpFenceTest } from '../../api/fence-test.ts';
-import type { CommonRunOptions } from '../../context/run.ts';
+import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { isLiveFenceTestRequested, type FenceScenarioOptions } from '../../experiment/fence-tests/select-scenario.ts';
 import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-tests/run-fence-test.ts';
 import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { forwardPort } from '../../api/forward.ts';
-import { assertNotInterrupted } from '../../context/session.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 

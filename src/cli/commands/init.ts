@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { InvalidInputError, invalidInput } from '../../model/errors.ts';
-import { parseLab } from '../../drivers/parse-lab.ts';
+import { parseLab } from '../../labs/parse-lab.ts';
 import { quoteShellWord } from '../../util/quote.ts';
 import { MAX_GUESTS, generateGuestNames } from '../../config/schema/guests.ts';
 import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/initial-lab-yaml.ts';

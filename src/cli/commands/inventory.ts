@@ -1,5 +1,5 @@
 import { quoteArgv } from '../../util/quote.ts';
-import { withLabContext } from '../../context/context.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { createTerminalSession } from '../session.ts';

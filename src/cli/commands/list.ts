@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { type ListedLab, listLabs } from '../../labs/list.ts';
 import { findDefaultToolstackDriver } from '../../drivers/index.ts';
 import { pluralize, formatBytes } from '../../util/text.ts';
-import { formatSandboxAccessHint } from '../../sandbox/running-sandboxes.ts';
+import { formatSandboxAccessHint } from '../../places/sandbox/running-sandboxes.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, type CommonCliOptions, createServerOption, type ServerOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';

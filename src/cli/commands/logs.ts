@@ -1,9 +1,9 @@
 import { Option } from 'commander';
 import { getGuestByName } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
-import { withExistingLabContext } from '../../context/existing-lab.ts';
-import { assertLabExists } from '../../context/lab-not-found.ts';
-import { emitNotice } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { withExistingLabContext } from '../../labs/existing-lab.ts';
+import { assertLabExists } from '../../labs/lab-not-found.ts';
+import { emitNotice } from '../../labs/session.ts';
 import {
   followJournals,
   listHostAndGuestNames,
@@ -17,7 +17,7 @@ import { createStdoutClosedSignal } from '../exit.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { readProgressLine } from '../progress-line.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../context/simulation.ts';
+import { assertNotSimulated } from '../../labs/simulation.ts';
 
 interface Options extends CommonCliOptions {
   readonly follow?: boolean;

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { pruneUnusedImages, formatUnusedCacheEntry, type UnusedCacheEntry } from '../../api/prune.ts';
-import type { CommonRunOptions } from '../../context/run.ts';
+import { pruneUnusedImages, formatUnusedCacheEntry, type UnusedCacheEntry } from '../../places/sandbox/prune.ts';
+import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { formatBytes } from '../../util/text.ts';
 import { createJsonOption, type CommonCliOptions, createServerOption, type ServerOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';

@@ -1,6 +1,12 @@
 import { Command } from 'commander';
-import type { CommonRunOptions } from '../../context/run.ts';
-import { destroySandbox, stopSandbox, readSandboxStatus, startSandbox, withSandboxContext } from '../../api/sandbox.ts';
+import type { CommonRunOptions } from '../../api/run-chapters.ts';
+import {
+  destroySandbox,
+  stopSandbox,
+  readSandboxStatus,
+  startSandbox,
+  withSandboxContext,
+} from '../../places/sandbox/commands.ts';
 import { runRemoteShell, addTtyOptions } from '../remote-shell.ts';
 import { createFullPlanOption, createJsonOption, type CommonCliOptions, addLabSubcommand } from '../options.ts';
 import { createTerminalSession } from '../session.ts';

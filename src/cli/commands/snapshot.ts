@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { withLabContext } from '../../context/context.ts';
-import type { CommonRunOptions } from '../../context/run.ts';
+import { withLabContext } from '../../labs/open.ts';
+import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from '../../api/snapshot.ts';
 import { createFullPlanOption, createJsonOption, type CommonCliOptions, addLabSubcommand } from '../options.ts';
 import { createTerminalSession } from '../session.ts';

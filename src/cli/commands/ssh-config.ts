@@ -1,4 +1,4 @@
-import { withLabContext } from '../../context/context.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { createTerminalSession } from '../session.ts';

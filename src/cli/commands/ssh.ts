@@ -4,8 +4,8 @@ import type { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
 import { invalidInput } from '../../model/errors.ts';
-import type { LabContext } from '../../context/context.ts';
-import { withExistingLabContext } from '../../context/existing-lab.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { withExistingLabContext } from '../../labs/existing-lab.ts';
 import {
   buildShellArgv,
   awaitExitCode,
@@ -16,7 +16,7 @@ import {
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { createStdoutClosedSignal } from '../exit.ts';
-import { appendLabSelectionFlags } from '../../context/session.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
 
 interface Options extends CommonCliOptions {
   readonly all?: boolean;

@@ -1,6 +1,6 @@
-import { addLabSelectionFlags, appendLabSelectionFlags } from '../../context/session.ts';
-import { describeOutstandingRestore } from '../../context/outstanding-restore.ts';
-import { describeActiveRun } from '../../context/run.ts';
+import { addLabSelectionFlags, appendLabSelectionFlags } from '../../labs/session.ts';
+import { describeOutstandingRestore } from '../../api/preflight/outstanding-restore.ts';
+import { describeActiveRun } from '../../api/run-chapters.ts';
 import { readLabStatus, type Status } from '../../api/status.ts';
 import { isClusterManaged } from '../../drivers/manual-cluster.ts';
 import type { UnfinishedRun } from '../../engine/journal.ts';

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { emitNotice, appendLabSelectionFlags } from '../../context/session.ts';
+import { emitNotice, appendLabSelectionFlags } from '../../labs/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { ExperimentRunner } from '../../experiment/run/experiment.ts';
 import { recordExternalTest } from '../../experiment/test-runner/external-test.ts';

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { chapterIds } from '../../model/ids.ts';
-import { appendLabSelectionFlags, emitNotice } from '../../context/session.ts';
+import { appendLabSelectionFlags, emitNotice } from '../../labs/session.ts';
 import { provisionLab, type ProvisionOptions } from '../../api/up.ts';
 import { parseHostLocation } from '../../labs/host-location.ts';
 import type { Lab } from '../../config/lab.ts';
@@ -17,7 +17,7 @@ import {
 } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
-import { MissingSettingsError } from '../../context/missing-settings.ts';
+import { MissingSettingsError } from '../../api/preflight/missing-settings.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {
   readonly detailedExitcode?: boolean;

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { isDevicePath } from '../../config/lab.ts';
 import { describeChange } from '../../model/change.ts';
 import { formatBytes, pluralize } from '../../util/text.ts';
-import { typicalRootfsBytes } from '../../images/debian-image.ts';
+import { typicalRootfsBytes } from '../../steps/images/debian-image.ts';
 import {
   type DryRunPlan,
   isLabInternalPath,

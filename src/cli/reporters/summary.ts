@@ -1,5 +1,5 @@
 import type { EngineEvent, StepInfo, StepEvent } from '../../model/event.ts';
-import type { RunStartedEvent } from '../../context/session.ts';
+import type { RunStartedEvent } from '../../labs/session.ts';
 import { groupStepFailures, type FailureGroup } from '../../model/failures.ts';
 import { wrapMessage } from '../layout.ts';
 import { localizeCommands } from '../localize-commands.ts';

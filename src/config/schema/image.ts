@@ -39,7 +39,7 @@ interface OciInstall {
   readonly from: string;
   /** The absolute path of its archive or directory, if it has one. */
   readonly archive?: string;
-  /** 64 hex digits that identify its layers. Undefined until the image has been read (context/oci-images.ts). */
+  /** 64 hex digits that identify its layers. Undefined until the image has been read (places/sandbox/oci/pull.ts). */
   readonly digest?: string;
 }
 

@@ -139,7 +139,7 @@ export const buildLabSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, 
   }).describe('A high-availability cluster of virtual machines or containers.');
 
 /**
- * The parsed lab.yaml. Defaults that depend on other values are added later, by drivers/parse-lab.ts and
+ * The parsed lab.yaml. Defaults that depend on other values are added later, by labs/parse-lab.ts and
  * `resolveLabFromSpec`.
  */
 export type LabConfig = z.output<ReturnType<typeof buildLabSchema>>;

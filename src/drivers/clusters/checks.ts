@@ -6,7 +6,7 @@ import {
   type Fix,
   okResultIfAllResponded,
   readFromAllGuests,
-} from '../../doctor/checks/check.ts';
+} from '../checks/check.ts';
 import type { LabOnHost } from '../../config/lab.ts';
 import type { HostReader } from '../../model/host.ts';
 import { chapterIds } from '../../model/ids.ts';

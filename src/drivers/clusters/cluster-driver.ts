@@ -1,4 +1,4 @@
-import type { DoctorCheck } from '../../doctor/checks/check.ts';
+import type { DoctorCheck } from '../checks/check.ts';
 import type { FenceAgent } from '../fencing/fencing-driver.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
@@ -8,7 +8,7 @@ import type { Guest, Lab, LabOnHost, ServicesByPackage } from '../../config/lab.
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { DeferredFileEdit } from '../../steps/adopted-files.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
-import type { DebianImageSpec } from '../../images/debian-image.ts';
+import type { DebianImageSpec } from '../../steps/images/debian-image.ts';
 import type { UnmetRequirement } from '../../steps/task.ts';
 import type { HypervisorDriver } from '../hypervisors/hypervisor-driver.ts';
 import type { RequiredProgram } from '../systems/system-driver.ts';

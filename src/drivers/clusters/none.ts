@@ -1,9 +1,9 @@
 import type { ClusterDriver } from './cluster-driver.ts';
 import { getPrimaryGuest } from '../../config/lab.ts';
 import { configInSyncCheck } from './checks.ts';
-import { corosyncPaths } from './pacemaker/corosync-conf.ts';
-import { fenceTimingCheck, fencingResourcesCheck } from './pacemaker/fencing-checks.ts';
-import { pacemakerRunningCheck } from './pacemaker/cluster-checks.ts';
+import { corosyncPaths } from './pacemaker/cluster/corosync-conf.ts';
+import { fenceTimingCheck, fencingResourcesCheck } from './pacemaker/fencing/checks.ts';
+import { pacemakerRunningCheck } from './pacemaker/diagnosis/checks.ts';
 import { pacemakerReader } from './pacemaker/reader.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import type { LabSpec } from '../../config/schema/index.ts';

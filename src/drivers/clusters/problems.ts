@@ -1,4 +1,4 @@
-import { type Cause, type Fix, formatFixCommand } from '../../doctor/checks/check.ts';
+import { type Cause, type Fix, formatFixCommand } from '../checks/check.ts';
 import { HEALTH_CHECK_PATH } from '../../config/paths.ts';
 import { quoteShellWord } from '../../util/quote.ts';
 import { joinWithAnd } from '../../util/text.ts';

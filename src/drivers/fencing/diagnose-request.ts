@@ -1,14 +1,14 @@
-import { missingGuestAddressCause } from '../../doctor/checks/addresses.ts';
-import { type Cause, createRerunChaptersFix, type Fix } from '../../doctor/checks/check.ts';
+import { missingGuestAddressCause } from '../checks/addresses.ts';
+import { type Cause, createRerunChaptersFix, type Fix } from '../checks/check.ts';
 import {
   type FenceRequestFate,
   guestInboundFirewallCause,
   guestOutboundFirewallCause,
   hostFirewallCause,
   fencePortInUseCause,
-} from '../../doctor/checks/firewall-checks.ts';
-import { keyMissingInGuestCause, keyMismatchCause } from '../../doctor/checks/keys.ts';
-import { noRouteCause } from '../../doctor/checks/routes.ts';
+} from '../checks/firewall-checks.ts';
+import { keyMissingInGuestCause, keyMismatchCause } from '../checks/keys.ts';
+import { noRouteCause } from '../checks/routes.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import { chapterIds } from '../../model/ids.ts';
 import type { FenceGuestPair } from './fencing-driver.ts';

@@ -5,8 +5,8 @@ import {
   type DoctorCheck,
   createCommandFix,
   okResult,
-} from '../../doctor/checks/check.ts';
-import { fencingKeysMatchCheck } from '../../doctor/checks/keys.ts';
+} from '../checks/check.ts';
+import { fencingKeysMatchCheck } from '../checks/keys.ts';
 import { readUnitState } from '../../facts/unit-state.ts';
 import { addMarkerToScript, renderMarkerLine } from '../../formats/ownership-marker.ts';
 import { parseSubnet, type Subnet, numberToIpv4 } from '../../config/addresses.ts';

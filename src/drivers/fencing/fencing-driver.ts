@@ -1,4 +1,4 @@
-import type { Cause, DoctorCheck } from '../../doctor/checks/check.ts';
+import type { Cause, DoctorCheck } from '../checks/check.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, Host, HostName, CommandResult } from '../../model/host.ts';
 import type { HostReaders, Verification } from '../../model/step.ts';

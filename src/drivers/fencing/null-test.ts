@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { formatFixHint } from '../../doctor/checks/check.ts';
-import { readTcpListener, traceFenceRequestOnHost } from '../../doctor/checks/firewall-checks.ts';
+import { formatFixHint } from '../checks/check.ts';
+import { readTcpListener, traceFenceRequestOnHost } from '../checks/firewall-checks.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { CommandChange } from '../../model/change.ts';

@@ -1,6 +1,6 @@
 import { chapterIds } from '../../model/ids.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
-import { createRerunChaptersFix } from '../../doctor/checks/check.ts';
+import { createRerunChaptersFix } from '../checks/check.ts';
 import type { HostReader } from '../../model/host.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
 import { type FenceDaemonInfo, noResponseCause, requestDeniedCause, isFenceRequestDenied } from './diagnose-request.ts';

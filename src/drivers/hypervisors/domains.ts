@@ -1,5 +1,5 @@
-import { guestsReachableCheck, detectAddressConflict } from '../../doctor/checks/addresses.ts';
-import { formatFixHint } from '../../doctor/checks/check.ts';
+import { guestsReachableCheck, detectAddressConflict } from '../checks/addresses.ts';
+import { formatFixHint } from '../checks/check.ts';
 import { type Guest, hasContainerGuests, type Lab, type LabOnHost, scopeLabToHost } from '../../config/lab.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { assertNoUnfinishedSave } from '../../facts/unfinished-save.ts';

@@ -6,7 +6,7 @@ import {
   createDoctorCheck,
   createCommandFix,
   okResult,
-} from '../../doctor/checks/check.ts';
+} from '../checks/check.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';

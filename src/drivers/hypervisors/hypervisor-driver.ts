@@ -1,6 +1,6 @@
 import type { ConfigError } from '../../config/config-errors.ts';
-import type { DoctorCheck } from '../../doctor/checks/check.ts';
-import type { OomKillReader } from '../../doctor/checks/memory.ts';
+import type { DoctorCheck } from '../checks/check.ts';
+import type { OomKillReader } from '../checks/memory.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { SnapshotDriver } from '../../model/snapshots.ts';
@@ -10,7 +10,7 @@ import type { LabConfig } from '../../config/schema/index.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import type { OfflineGuestDisk } from '../../steps/guest-disk.ts';
 import type { PackageSpec } from '../../steps/package-names.ts';
-import type { BootReport } from '../../doctor/checks/addresses.ts';
+import type { BootReport } from '../checks/addresses.ts';
 import type { DomainEditOptions } from '../../formats/domain-file.ts';
 import type { buildGuestHardware } from './hardware.ts';
 

@@ -7,7 +7,7 @@ import {
   okResult,
   joinNames,
   unknownResult,
-} from '../../doctor/checks/check.ts';
+} from '../checks/check.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HypervisorDriver } from './hypervisor-driver.ts';
 

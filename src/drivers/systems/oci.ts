@@ -4,7 +4,7 @@ import { listGuestNics, getEgressSettings } from '../../config/networks.ts';
 import type { OciSource } from '../../config/oci.ts';
 import { getHostPaths } from '../../config/paths.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
-import type { OciImageSpec } from '../../images/oci/index.ts';
+import type { OciImageSpec } from '../../places/sandbox/oci/index.ts';
 import {
   kernelDependentUnits,
   type ImageRequirements,

@@ -4,9 +4,9 @@ import type { HostReader } from '../../model/host.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import { type Guest, hasContainerGuests, type Image, type Lab } from '../../config/lab.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
-import type { DebianImageSpec } from '../../images/debian-image.ts';
+import type { DebianImageSpec } from '../../steps/images/debian-image.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
-import type { OciImageSpec } from '../../images/oci/index.ts';
+import type { OciImageSpec } from '../../places/sandbox/oci/index.ts';
 import { listGuestNics, getEgressSettings } from '../../config/networks.ts';
 import { largeClusterThreshold, listGuestAliases, renderHostsLine, toGuestHostname } from '../../config/nodes.ts';
 

@@ -6,7 +6,7 @@ import { listScenarioNames } from './scenarios/all.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { resolveScenarioAlias } from '../history/scenario-names.ts';
 import { acceptableViolationTypes } from '../history/violation.ts';
-import type { Session } from '../../context/session.ts';
+import type { Session } from '../../labs/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { renamedScenarios } from '../../config/renamed-settings.ts';
 import { getClusterInspector } from '../observer/cluster-under-test.ts';

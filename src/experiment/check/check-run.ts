@@ -1,5 +1,5 @@
 import { provisionLab } from '../../api/up.ts';
-import { toQuietSession } from '../../context/session.ts';
+import { toQuietSession } from '../../labs/session.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';

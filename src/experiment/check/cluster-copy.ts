@@ -8,10 +8,10 @@ import {
 } from '../run/worker-clusters.ts';
 import { type SharedCheckState, CheckRun, type CheckListener, type CheckRunEvent } from './check-run.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { withLabContext } from '../../context/context.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
-import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
+import { listOutOfMemoryGuests } from '../../api/diagnosis/diagnose-run.ts';
 
 /** How to run a part of `lab check` on a copy of the cluster. */
 interface ClusterCopy extends Pick<Experiment, 'name' | 'parent' | 'isRecordOnly'> {

@@ -1,5 +1,5 @@
 import type { Lab } from '../../config/lab.ts';
-import { emitNotice } from '../../context/session.ts';
+import { emitNotice } from '../../labs/session.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { CandidateFix } from '../clusters/inspection.ts';

@@ -5,12 +5,12 @@ import type { ResultCollector, CheckEnding } from './result-collector.ts';
 import type { RunFailedError } from '../../model/errors.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import { canCreateCheckpoint } from '../run/checkpoint.ts';
-import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
+import { listOutOfMemoryGuests } from '../../api/diagnosis/diagnose-run.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
-import { emitNotice } from '../../context/session.ts';
-import type { LabContext } from '../../context/context.ts';
-import { describeOomKills } from '../../doctor/checks/memory.ts';
+import { emitNotice } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { describeOomKills } from '../../drivers/checks/memory.ts';
 
 /** A check whose cluster is ready. */
 interface OpenedCheck {

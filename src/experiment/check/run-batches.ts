@@ -3,7 +3,7 @@ import { type ScenarioBatch, type BatchQueue, prioritizeGuestLoss } from './batc
 import { createCheckpoint } from '../run/checkpoint.ts';
 import { selectWorkerClusters } from './worker-count.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
-import { emitNotice } from '../../context/session.ts';
+import { emitNotice } from '../../labs/session.ts';
 import { scheduleJobs, type ScheduledCluster } from '../run/schedule.ts';
 import type { WorkerCluster } from '../run/worker-clusters.ts';
 import { runOnClusterCopy } from './cluster-copy.ts';

@@ -1,9 +1,9 @@
-import type { Session } from '../../context/session.ts';
+import type { Session } from '../../labs/session.ts';
 import { type LabCheckOptions, validateCheckOptions } from './check-options.ts';
 import { type LabCheckSummary, ResultCollector } from './result-collector.ts';
 import { SharedCheckState } from './check-run.ts';
 import { withConfirmedLab, startLab, openTestedCluster, assertFailoverEnabled } from './start-lab.ts';
-import { withLabContext } from '../../context/context.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { selectResources, selectTestableResources } from './select-resources.ts';
 import { resolveMeasurement } from '../run/measurement.ts';
 import { warnIfEmulated } from '../run/testbed.ts';

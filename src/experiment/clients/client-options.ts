@@ -1,4 +1,4 @@
-import { toCliArgs } from '../../context/session.ts';
+import { toCliArgs } from '../../labs/session.ts';
 import type { Lab } from '../../config/lab.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { assertRunnableProgram } from '../programs/run-program.ts';

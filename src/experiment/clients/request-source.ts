@@ -1,6 +1,6 @@
 import type { RecordedRequests } from '../history/requests.ts';
 import { poll } from '../../util/poll.ts';
-import { assertNotInterrupted } from '../../context/session.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 
 /** The user's clients or the probe, while they measure a service. */
 export interface RequestSource {

@@ -1,4 +1,4 @@
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import { followProgramOutput } from '../../hosts/follow-output.ts';
 import type { Argv } from '../../model/host.ts';
 import { toInlineScript } from '../../model/sh.ts';

@@ -1,7 +1,7 @@
 import type { Guest } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
-import { assertLabExists } from '../../context/lab-not-found.ts';
-import { appendLabSelectionFlags, assertNotInterrupted, awaitWithProgress } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { assertLabExists } from '../../labs/lab-not-found.ts';
+import { appendLabSelectionFlags, assertNotInterrupted, awaitWithProgress } from '../../labs/session.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { readSystemdBootState } from '../../facts/machine.ts';

@@ -9,14 +9,14 @@ import { type FaultRequest, type Fault, isResourceFault } from './fault.ts';
 import { invalidInput, CommandFailedError, LabError, readIfReachable, RefusedError } from '../../model/errors.ts';
 import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
-import type { LabContext } from '../../context/context.ts';
-import { assertNoOtherExperiment } from '../../context/lab-lock.ts';
-import { assertLabOwnership } from '../../context/run.ts';
-import { appendLabSelectionFlags, awaitWithProgress } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { assertNoOtherExperiment } from '../../labs/lab-lock.ts';
+import { assertLabOwnership } from '../../api/run-chapters.ts';
+import { appendLabSelectionFlags, awaitWithProgress } from '../../labs/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
-import { assertLabExists } from '../../context/lab-not-found.ts';
+import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { hasContainerGuests, type Lab } from '../../config/lab.ts';
-import { assertNotSimulated } from '../../context/simulation.ts';
+import { assertNotSimulated } from '../../labs/simulation.ts';
 
 export interface FaultOptions {
   /**

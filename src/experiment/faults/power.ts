@@ -1,5 +1,5 @@
-import { listSandboxHosts } from '../../sandbox/host/paths.ts';
-import { killSandboxHostCommand } from '../../sandbox/host/stop.ts';
+import { listSandboxHosts } from '../../places/sandbox/host/paths.ts';
+import { killSandboxHostCommand } from '../../places/sandbox/host/stop.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { type Fault, getTargetGuest, buildGuestFaultCommands, type FaultRequest, type FaultCommands } from './fault.ts';
 import { sh } from '../../model/sh.ts';

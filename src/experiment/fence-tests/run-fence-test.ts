@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { buildRejoinSteps, omitHealthChapter } from '../../../recipes/runs/parts.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../../context/context.ts';
-import { confirmDangerousCommand } from '../../context/confirm.ts';
-import { withLabLock } from '../../context/hold-lab-lock.ts';
-import { assertLabOwnership, runChapters, type CommonRunOptions } from '../../context/run.ts';
-import { emitNotice, type Session } from '../../context/session.ts';
+import { buildUpChapters, type LabContext, withLabContext } from '../../labs/open.ts';
+import { confirmDangerousCommand } from '../../labs/confirm.ts';
+import { withLabLock } from '../../labs/hold-lab-lock.ts';
+import { assertLabOwnership, runChapters, type CommonRunOptions } from '../../api/run-chapters.ts';
+import { emitNotice, type Session } from '../../labs/session.ts';
 import { withStartedHosts } from '../../api/up.ts';
 import { computePlan } from '../../engine/plan.ts';
 import { type NodesOnlyLab, filterLabToNodes } from '../../config/nodes.ts';
@@ -27,7 +27,7 @@ import { selectFenceScenario, type FenceScenarioOptions } from './select-scenari
 import { type FenceScenario, describeFenceDelay } from './fence-scenario.ts';
 import { writeSharedDiskTokens } from './shared-disk.ts';
 import { FenceTestObserver } from './fence-test-observer.ts';
-import { createDoctorReaders } from '../../context/diagnosis.ts';
+import { createDoctorReaders } from '../../api/diagnosis/diagnose-run.ts';
 import { isClusterBuiltManually, readLabWithActualNodes } from '../../drivers/manual-cluster.ts';
 import type { Lab } from '../../config/lab.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';

@@ -1,5 +1,5 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
-import { appendLabSelectionFlags, type Session } from '../../context/session.ts';
+import { appendLabSelectionFlags, type Session } from '../../labs/session.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from './scenarios/crash.ts';
 import { createCutLinkScenario } from './scenarios/cut-link.ts';

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { getGuestByName } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
-import { assertNotInterrupted } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';

@@ -1,7 +1,7 @@
 import { NoClusterError, readQuorateView, pollClusterView } from '../../api/wait.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';

@@ -1,4 +1,4 @@
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
 import { FileReadError } from '../../model/errors.ts';
 import { decodeText } from '../../model/change.ts';

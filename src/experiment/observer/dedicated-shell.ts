@@ -1,5 +1,5 @@
 import { hasContainerGuests } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import type { ScriptResult, GuestScriptRunner } from '../clusters/inspection.ts';
 import { PersistentShell } from '../../hosts/shell.ts';
 import { CommandHungError, UnreachableError } from '../../model/errors.ts';

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Guest } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import type { GuestReading, ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../../drivers/index.ts';

@@ -1,4 +1,4 @@
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { getGuestByName } from '../../config/lab.ts';

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { assertNotInterrupted } from '../../context/session.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 import { onOutputEnd } from '../../hosts/output-timeout.ts';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
 import { quoteShellWord } from '../../util/quote.ts';

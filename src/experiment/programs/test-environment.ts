@@ -6,9 +6,9 @@ import { join, resolve } from 'node:path';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { renderHostsLine } from '../../config/nodes.ts';
-import type { LabContext } from '../../context/context.ts';
-import { listLockTokens, lockTokenVariable } from '../../context/lab-lock.ts';
-import { emitNotice, type ResolvedSession } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { listLockTokens, lockTokenVariable } from '../../labs/lab-lock.ts';
+import { emitNotice, type ResolvedSession } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { startProgram } from '../../hosts/programs.ts';
 import { quoteArgv, renderShellVariables } from '../../util/quote.ts';
@@ -17,10 +17,10 @@ import { getUsername } from '../../labs/creator-file.ts';
 import { sshDirectoryPath } from '../../labs/registry.ts';
 import { getErrorMessage } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
-import { getSandboxNsenterArgs, readSandboxInitPid } from '../../sandbox/host/start.ts';
+import { getSandboxNsenterArgs, readSandboxInitPid } from '../../places/sandbox/host/start.ts';
 import logCallScript from './log-call.sh';
 import runClientScript from './run-client.sh';
-import { buildTunnelArgv, openTunnel } from './tunnel/open-tunnel.ts';
+import { buildTunnelArgv, openTunnel } from '../../places/sandbox/tunnel/open-tunnel.ts';
 
 export interface TestEnvironment {
   /** The test's environment variables. */

@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LabContext, withLabContext } from '../../context/context.ts';
+import { type LabContext, withLabContext } from '../../labs/open.ts';
 import { findUnmetFaultRequirement } from '../faults/inject.ts';
-import { withLabLock } from '../../context/hold-lab-lock.ts';
-import { assertLabExists } from '../../context/lab-not-found.ts';
-import { emitNotice, type Session } from '../../context/session.ts';
+import { withLabLock } from '../../labs/hold-lab-lock.ts';
+import { assertLabExists } from '../../labs/lab-not-found.ts';
+import { emitNotice, type Session } from '../../labs/session.ts';
 import { getFaultByName } from '../faults/all.ts';
 import { pickRandomFault, getRandomFaultAvailability, type RandomFaultTargets } from '../faults/random.ts';
 import { quoteArgv } from '../../util/quote.ts';

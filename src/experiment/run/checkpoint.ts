@@ -3,7 +3,7 @@ import { hasContainerGuests } from '../../config/lab.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
-import { type LabContext, toQuietContext } from '../../context/context.ts';
+import { type LabContext, toQuietContext } from '../../labs/open.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
 import {
   SavedState,

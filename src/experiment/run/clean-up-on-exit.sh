@@ -3,7 +3,7 @@
 # Waits until stdin closes, which happens whenever lab exits, even on SIGKILL. Then it cleans up:
 # - It kills the test processes, which have MARKER in their environment variable LAB_TEST_MARKER.
 # - It kills the workers: temporary copies of the lab that run tests in parallel, each in its own sandbox.
-. ../../sandbox/host/kill-sandbox.sh
+. ../../places/sandbox/host/kill-sandbox.sh
 . ./kill-marked-processes.sh
 marker=$1
 shift

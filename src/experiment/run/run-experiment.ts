@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { assertNotInterrupted } from '../../context/session.ts';
+import { assertNotInterrupted } from '../../labs/session.ts';
 import { InterruptedError, LabError } from '../../model/errors.ts';
 import type { TestOutputLine, ReportContents } from '../report/data.ts';
 import type { RunningClients, JepsenHistoryLine } from '../clients/start-clients.ts';

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import { type LabContext, withLabContext } from '../../context/context.ts';
-import { emitNotice, type Session, awaitWithProgress } from '../../context/session.ts';
+import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { emitNotice, type Session, awaitWithProgress } from '../../labs/session.ts';
 import {
   invalidInput,
   getErrorMessage,

@@ -1,7 +1,7 @@
 import { deleteSnapshot, hasSnapshot, listSnapshots, saveSnapshot } from '../../api/snapshot.ts';
-import { type LabContext, toQuietContext } from '../../context/context.ts';
-import { clearRestoreDue, recordRestoreDue } from '../../context/outstanding-restore.ts';
-import { appendLabSelectionFlags, emitNotice, type Session } from '../../context/session.ts';
+import { type LabContext, toQuietContext } from '../../labs/open.ts';
+import { clearRestoreDue, recordRestoreDue } from '../../api/preflight/outstanding-restore.ts';
+import { appendLabSelectionFlags, emitNotice, type Session } from '../../labs/session.ts';
 import { InterruptedError, isExpectedFailure, LabError } from '../../model/errors.ts';
 
 /** The guests' files were restored, but the cluster did not become healthy. */
@@ -35,7 +35,7 @@ export const toCleanupContext = (context: LabContext): LabContext =>
 
 /**
  * The snapshot in which an experiment keeps the user's state. Until the experiment removes or leaves it, the host has
- * a record that its restore is due (context/outstanding-restore.ts).
+ * a record that its restore is due (api/preflight/outstanding-restore.ts).
  */
 export class SavedState {
   /** The snapshot's name. */

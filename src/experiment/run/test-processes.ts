@@ -1,6 +1,6 @@
 import { startProgram } from '../../hosts/programs.ts';
 import { sh } from '../../model/sh.ts';
-import type { SandboxPaths } from '../../sandbox/host/paths.ts';
+import type { SandboxPaths } from '../../places/sandbox/host/paths.ts';
 import cleanUpOnExitScript from './clean-up-on-exit.sh';
 import killMarkedProcessesScript from './kill-marked-processes.sh';
 

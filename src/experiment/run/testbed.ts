@@ -1,8 +1,8 @@
 import { getPrimaryGuest } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
-import { emitNotice } from '../../context/session.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { emitNotice } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
-import { canRunInContainers } from '../../drivers/parse-lab.ts';
+import { canRunInContainers } from '../../labs/parse-lab.ts';
 import { startRecording } from './recording.ts';
 import type { Testbed } from './run-experiment.ts';
 import { prepareTestEnvironment } from '../programs/test-environment.ts';

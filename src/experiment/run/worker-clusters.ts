@@ -1,23 +1,23 @@
 import { existsSync } from 'node:fs';
 import { preRestoreChapterIds } from '../../../recipes/runs/up.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
-import type { LabContext } from '../../context/context.ts';
-import { withLabLock } from '../../context/hold-lab-lock.ts';
+import type { LabContext } from '../../labs/open.ts';
+import { withLabLock } from '../../labs/hold-lab-lock.ts';
 import { destroyLab } from '../../api/destroy.ts';
-import { getOuterSandboxLab } from '../../context/places/sandbox.ts';
-import { emitNotice, toQuietSession, type Session } from '../../context/session.ts';
+import { getOuterSandboxLab } from '../../places/sandbox/provider.ts';
+import { emitNotice, toQuietSession, type Session } from '../../labs/session.ts';
 import { provisionLab } from '../../api/up.ts';
 import { formatLabLocation } from '../../labs/host-location.ts';
 import { invalidInput, isExpectedFailure } from '../../model/errors.ts';
 import { pluralize } from '../../util/text.ts';
-import { getSandboxMemoryMiB } from '../../sandbox/host/requirements.ts';
-import { type SandboxPaths, getWorkerSandboxPaths, getWorkerStateHome } from '../../sandbox/host/paths.ts';
+import { getSandboxMemoryMiB } from '../../places/sandbox/host/requirements.ts';
+import { type SandboxPaths, getWorkerSandboxPaths, getWorkerStateHome } from '../../places/sandbox/host/paths.ts';
 import { getHostPaths } from '../../config/paths.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
-import copySandboxScript from '../../sandbox/host/copy-sandbox.sh';
-import { inMountNamespaceArgv } from '../../sandbox/namespaces.ts';
+import copySandboxScript from '../../places/sandbox/host/copy-sandbox.sh';
+import { inMountNamespaceArgv } from '../../places/sandbox/namespaces.ts';
 import { withCleanupOnExit } from './test-processes.ts';
 
 /*

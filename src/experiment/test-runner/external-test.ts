@@ -1,5 +1,5 @@
-import { withLabLock } from '../../context/hold-lab-lock.ts';
-import type { Session } from '../../context/session.ts';
+import { withLabLock } from '../../labs/hold-lab-lock.ts';
+import type { Session } from '../../labs/session.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';

@@ -19,17 +19,11 @@ import {
   type GuestSetup,
 } from '../../config/lab.ts';
 import { type OciDigestMap, listOciSources, applyOciDigests } from '../../config/oci.ts';
-import {
-  buildUpChapters,
-  type LabContext,
-  toQuietContext,
-  openLabContext,
-  withLabContext,
-} from '../../context/context.ts';
-import { resolveOciDigests } from '../../context/oci-images.ts';
-import { confirmFilesOutsideProject } from '../../context/outside-files.ts';
-import { runChapters } from '../../context/run.ts';
-import { emitNotice, toQuietSession, type Session } from '../../context/session.ts';
+import { buildUpChapters, type LabContext, toQuietContext, openLabContext, withLabContext } from '../../labs/open.ts';
+import { resolveOciDigests } from '../../places/sandbox/oci/pull.ts';
+import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
+import { runChapters } from '../../api/run-chapters.ts';
+import { emitNotice, toQuietSession, type Session } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { InvalidInputError, isExpectedFailure, ClusterStartError, RunFailedError } from '../../model/errors.ts';

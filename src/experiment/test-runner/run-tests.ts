@@ -1,9 +1,9 @@
 import { restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { largeClusterThreshold } from '../../config/nodes.ts';
-import { type LabContext, withLabContext } from '../../context/context.ts';
-import { confirmFilesOutsideProject } from '../../context/outside-files.ts';
-import { confirmDirectory } from '../../context/sandbox-directory.ts';
-import { emitNotice, type Session, awaitWithProgress } from '../../context/session.ts';
+import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
+import { confirmDirectory } from '../../places/sandbox/directory.ts';
+import { emitNotice, type Session, awaitWithProgress } from '../../labs/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { isExpectedFailure, getErrorMessage, ClusterStartError, formatErrorWithCauses } from '../../model/errors.ts';
 import { indentLines, toPlainText } from '../../util/text.ts';

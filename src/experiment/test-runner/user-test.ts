@@ -7,7 +7,7 @@ import { runWithProcessCleanup } from '../run/test-processes.ts';
 import type { TestRun } from './runs.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
 import type { PolicySettings } from '../history/record.ts';
-import type { LabContext } from '../../context/context.ts';
+import type { LabContext } from '../../labs/open.ts';
 import { isClusterManaged } from '../../drivers/manual-cluster.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import { withLabContext } from '../../context/context.ts';
-import { assertNotInterrupted, type Session } from '../../context/session.ts';
+import { withLabContext } from '../../labs/open.ts';
+import { assertNotInterrupted, type Session } from '../../labs/session.ts';
 import { readQuorateView } from '../../api/wait.ts';
 import { LabError } from '../../model/errors.ts';
 import type { TimedClusterEvent } from '../history/events.ts';
@@ -8,7 +8,7 @@ import { resolveClientConfig, type ClientOptions } from '../clients/client-optio
 import type { ExperimentRunner } from '../run/experiment.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
-import { assertLabExists } from '../../context/lab-not-found.ts';
+import { assertLabExists } from '../../labs/lab-not-found.ts';
 
 export interface WatchCallbacks {
   /** Called with the report directory once the first report has been written. */

@@ -2,7 +2,7 @@
 # Helpers for moving a mount between mount namespaces. A detached mount exists only as a file descriptor.
 use strict;
 use warnings;
-require "../../namespaces/system-calls.pl";
+require "../../hosts/namespaces/system-calls.pl";
 
 my ($AT_FDCWD, $AT_EMPTY_PATH, $AT_RECURSIVE) = (-100, 0x1000, 0x8000);
 my ($OPEN_TREE_CLONE, $MOVE_MOUNT_F_EMPTY_PATH) = (1, 4);

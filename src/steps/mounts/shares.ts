@@ -4,7 +4,7 @@ import type { Mount } from '../../config/lab.ts';
 
 /*
  * Local containers access shared directories directly. Each directory is mounted on the sandbox host
- * (sandbox/host/shares.ts) and from there into each container (container/mounts.ts). These mounts appear neither in
+ * (places/sandbox/host/shares.ts) and from there into each container (container/mounts.ts). These mounts appear neither in
  * the machine's namespace nor in a container's stored files, so `lab destroy` and snapshots cannot touch them.
  */
 

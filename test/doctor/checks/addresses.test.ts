@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { detectAddressConflict } from '../../../src/doctor/checks/addresses.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { detectAddressConflict } from '../../../src/drivers/checks/addresses.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { HostReaders } from '../../../src/model/step.ts';
 
 const lab = parseLab('guests: {molly: {}}\nnetwork: {bridge: br0, subnet: 10.9.8.0/24}', 'lab.yaml');

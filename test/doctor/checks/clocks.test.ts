@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../src/config/lab.ts';
-import { clockSkewCheck } from '../../../src/doctor/checks/clocks.ts';
+import { clockSkewCheck } from '../../../src/drivers/checks/clocks.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import { lab } from '../../simulator/world.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createCommandFix } from '../../../src/doctor/checks/check.ts';
+import { createCommandFix } from '../../../src/drivers/checks/check.ts';
 import { requireRpmPackages } from '../../../src/drivers/rpms.ts';
 import { createSshError } from '../../../src/hosts/ssh-error.ts';
 import type { HostReaders } from '../../../src/model/step.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diagnoseRouteToGuest } from '../../../src/doctor/checks/routes.ts';
+import { diagnoseRouteToGuest } from '../../../src/drivers/checks/routes.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import type { Guest, LabOnHost } from '../../../src/config/lab.ts';
 import { kvmLab } from '../../simulator/kvm-world.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readQuorumProblem, waitForQuorum } from '../../../src/drivers/clusters/pacemaker/quorum.ts';
+import { readQuorumProblem, waitForQuorum } from '../../../src/drivers/clusters/pacemaker/cluster/quorum.ts';
 import { checkQuorumAfterRemoval, keepsQuorumWithout } from '../../../src/drivers/clusters/quorum.ts';
 import type { Lab } from '../../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../../src/config/nodes.ts';

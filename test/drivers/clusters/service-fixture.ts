@@ -1,4 +1,4 @@
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { assertReadOnlyCommand } from '../../../src/hosts/read-only.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import type { Argv, CommandResult, HostReader } from '../../../src/model/host.ts';

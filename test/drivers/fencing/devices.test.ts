@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { renderFencingCibConfig } from '../../../src/drivers/clusters/pacemaker/desired-resources.ts';
+import { renderFencingCibConfig } from '../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { diagnoseFenceDevice } from '../../../src/drivers/fencing/fencing-driver.ts';
 import { getDrivers, listFencingDrivers } from '../../../src/drivers/index.ts';
-import { createLabResolver, parseLab } from '../../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../../src/labs/parse-lab.ts';
 import type { Guest } from '../../../src/config/lab.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { formatFenceCommand } from '../../../src/drivers/fencing/fencing-driver.ts';
 
 const guests = 'guests: {molly: {}, frederick: {}}\n';

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scopeLabToHost } from '../../../src/config/lab.ts';
 import { fenceVirtdDaemonInfo } from '../../../src/drivers/fencing/fence-virtd/index.ts';
 import { runNullFenceTest } from '../../../src/drivers/fencing/null-test.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import type { Argv, Host } from '../../../src/model/host.ts';
 

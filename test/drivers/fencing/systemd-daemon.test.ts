@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../src/config/lab.ts';
 import { fenceVirtdDriver } from '../../../src/drivers/fencing/fence-virtd/index.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { command } from '../../../src/model/change.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';

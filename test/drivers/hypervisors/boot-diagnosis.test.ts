@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { getDrivers } from '../../../src/drivers/index.ts';
-import { createLabResolver } from '../../../src/drivers/parse-lab.ts';
+import { createLabResolver } from '../../../src/labs/parse-lab.ts';
 import type { Guest } from '../../../src/config/lab.ts';
 import { $ } from '../../../src/model/change.ts';
 import type { Argv, HostReader } from '../../../src/model/host.ts';

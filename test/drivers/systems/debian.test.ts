@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { getDrivers, getGuestImageSpec } from '../../../src/drivers/index.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import type { CommandChange } from '../../../src/model/change.ts';
-import { planDebianBootstrap } from '../../../src/images/debian-image.ts';
+import { planDebianBootstrap } from '../../../src/steps/images/debian-image.ts';
 
 test('a Debian guest’s address is bound to its NIC by MAC address', () => {
   const lab = parseLab('guests: {molly: {address: 192.168.77.20}}', 'lab.yaml');

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { getDrivers } from '../../../src/drivers/index.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 
 test('a Red Hat 5 or 6 guest uses the configured gateway and DNS server, and SELinux does not lock lab out', () => {

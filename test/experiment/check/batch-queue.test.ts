@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { BatchQueue } from '../../../src/experiment/check/batch-queue.ts';
 import { type CheckRun, SharedCheckState } from '../../../src/experiment/check/check-run.ts';
 import { ClusterScenarioRunner } from '../../../src/experiment/check/cluster-scenario-runner.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { Exemption } from '../../../src/experiment/history/record.ts';
 import { InvalidInputError } from '../../../src/model/errors.ts';
 import { cloneXml, parseCibResources, primitiveXml } from '../clusters/cib-fixture.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
-import type { LabContext } from '../../../src/context/context.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
+import type { LabContext } from '../../../src/labs/open.ts';
 import { groupIntoBatches } from '../../../src/experiment/check/batch-queue.ts';
 import { createOrderedListenerFactory } from '../../../src/experiment/check/ordered-listener.ts';
 import { computeClusterCount, listPossibleWorkers } from '../../../src/experiment/check/worker-count.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
 import type { ClusterService } from '../../../src/experiment/clusters/services.ts';
 import { listScenarioTargets } from '../../../src/experiment/check/cluster-scenario-runner.ts';
 import type { CheckRun, CheckInfoEvent } from '../../../src/experiment/check/check-run.ts';

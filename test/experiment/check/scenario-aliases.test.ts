@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createJsonCheckView } from '../../../src/cli/reporters/check.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { renderCheckJunit } from '../../../src/experiment/check/check-junit.ts';
 import { initialHealthScenarioName, listScenarioNames } from '../../../src/experiment/check/scenarios/all.ts';
 import { buildRecord, listResults } from '../verdict/records.ts';

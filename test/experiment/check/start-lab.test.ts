@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as up from '../../../src/api/up.ts';
-import type { LabContext } from '../../../src/context/context.ts';
+import type { LabContext } from '../../../src/labs/open.ts';
 import { openTestedCluster, startLab } from '../../../src/experiment/check/start-lab.ts';
 import { ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
 import { InterruptedError, invalidInput, LabError, RunFailedError } from '../../../src/model/errors.ts';

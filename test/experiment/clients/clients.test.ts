@@ -10,7 +10,7 @@ import {
 } from '../../../src/experiment/clients/start-clients.ts';
 import { buildClientActivity } from '../../../src/experiment/report/client-activity.ts';
 import { resolveClientConfig, toClientCliArgs } from '../../../src/experiment/clients/client-options.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { readOperation, runClientCheckers, writeOperation, buildTestHistory } from '../client-operations.ts';
 import type { RequestSource } from '../../../src/experiment/clients/request-source.ts';
 import type { RecordedRequests, ClientOperation } from '../../../src/experiment/history/requests.ts';

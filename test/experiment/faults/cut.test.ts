@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { FaultRequest } from '../../../src/experiment/faults/fault.ts';
 import { listGuestNics } from '../../../src/config/networks.ts';
 import { getFaultByName } from '../../../src/experiment/faults/all.ts';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/context/context.ts';
-import * as labNotFound from '../../../src/context/lab-not-found.ts';
+import type { LabContext } from '../../../src/labs/open.ts';
+import * as labNotFound from '../../../src/labs/lab-not-found.ts';
 import * as drivers from '../../../src/drivers/index.ts';
 import { endFaults } from '../../../src/experiment/faults/end.ts';
 import * as faults from '../../../src/experiment/faults/inject.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { filterLabToNodes } from '../../../src/config/nodes.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { selectFenceScenario } from '../../../src/experiment/fence-tests/select-scenario.ts';
 import { describeFenceDelay } from '../../../src/experiment/fence-tests/fence-scenario.ts';
 

@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { withLabContext } from '../../../src/context/context.ts';
+import { withLabContext } from '../../../src/labs/open.ts';
 import type { ClusterView } from '../../../src/drivers/clusters/view.ts';
-import { createLabResolver } from '../../../src/drivers/parse-lab.ts';
+import { createLabResolver } from '../../../src/labs/parse-lab.ts';
 import { selectFenceScenario, type FenceScenarioOptions } from '../../../src/experiment/fence-tests/select-scenario.ts';
 import { runFenceExperiment } from '../../../src/experiment/fence-tests/run-fence-test.ts';
 import { FenceTestObserver } from '../../../src/experiment/fence-tests/fence-test-observer.ts';
 import type { Guest } from '../../../src/config/lab.ts';
 import { filterLabToNodes } from '../../../src/config/nodes.ts';
 import type { Host } from '../../../src/model/host.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { createRunningLabCopy } from '../../cli/process.ts';
 
 /** The cluster's reaction to the fault. */

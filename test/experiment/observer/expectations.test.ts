@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { TopLevelResource } from '../../../src/experiment/clusters/inspection.ts';
 import { listServiceResourceIds, findUnmetExpectation } from '../../../src/experiment/history/expectation.ts';
 import { assertValidExpectations, applyExpectationOverrides } from '../../../src/experiment/observer/expectations.ts';

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/context/context.ts';
+import type { LabContext } from '../../../src/labs/open.ts';
 import type { ClusterView } from '../../../src/drivers/clusters/view.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
 import { type FaultTestOptions, runFaultTest } from '../../../src/experiment/run/run-fault-test.ts';
 import { getClusterInspector, ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/context/context.ts';
+import type { LabContext } from '../../../src/labs/open.ts';
 import { getDrivers } from '../../../src/drivers/index.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { warnIfEmulated } from '../../../src/experiment/run/testbed.ts';
 
 test.for([

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { withLabContext } from '../../../src/context/context.ts';
+import { withLabContext } from '../../../src/labs/open.ts';
 import { AgentUnderTest, AgentViolationError } from '../../../src/experiment/check/agents/agent-under-test.ts';
 import { agentScenarios } from '../../../src/experiment/check/scenarios/all.ts';
 import { ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';

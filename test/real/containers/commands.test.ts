@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
-import { type LabContext, openLabContext } from '../../../src/context/context.ts';
+import { type LabContext, openLabContext } from '../../../src/labs/open.ts';
 import { ShellHost } from '../../../src/hosts/shell-host.ts';
 import { describeChannelConformance } from '../../hosts/conformance.ts';
 import { createProject } from '../project.ts';

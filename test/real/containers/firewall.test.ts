@@ -1,8 +1,8 @@
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../src/config/lab.ts';
-import { probeHostFirewall } from '../../../src/doctor/checks/firewall-checks.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { probeHostFirewall } from '../../../src/drivers/checks/firewall-checks.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { quoteArgv } from '../../../src/util/quote.ts';
 import { assertReadOnlyCommand } from '../../../src/hosts/read-only.ts';
 import type { HostReader } from '../../../src/model/host.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import {
   directory,
   environment,

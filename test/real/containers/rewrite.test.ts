@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { type RewriteOptions, rewriteDomainFile } from '../../../src/api/rewrite.ts';
 import { InvalidInputError } from '../../../src/model/errors.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { parseWithXl } from '../../formats/parse-with-xl.ts';
 import { libvirtDomains, getCopyOptions, xenDomains } from '../../formats/sample-domains.ts';
 import { ensureImages } from '../images.ts';

@@ -2,8 +2,8 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { createProject } from '../project.ts';
 
 /* A guest whose root disk and data disk are loop devices. Each test continues from the previous one. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { quoteArgv } from '../../../src/util/quote.ts';
 import { ensureImages, type labKinds } from '../images.ts';
 import { bootMachine } from '../machine.ts';

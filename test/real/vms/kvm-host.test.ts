@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { buildUpChapters, openLabContext } from '../../../src/context/context.ts';
+import { buildUpChapters, openLabContext } from '../../../src/labs/open.ts';
 import { executeRun } from '../../../src/engine/scheduler.ts';
 import type { Failure } from '../../../src/model/event.ts';
 import { noCluster, expectSuccess, parseSteps, parseSummary } from '../lab.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { getLabStateDirectory } from '../../../src/sandbox/machines.ts';
+import { getLabStateDirectory } from '../../../src/places/sandbox/machines.ts';
 import { noCluster, directory as parent, type CliResult, environment, expectSuccess, lab as run } from '../lab.ts';
 import { runScript } from '../shell.ts';
 

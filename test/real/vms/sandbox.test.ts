@@ -2,8 +2,8 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { buildUpChapters, withLabContext } from '../../../src/context/context.ts';
-import { runChapters } from '../../../src/context/run.ts';
+import { buildUpChapters, withLabContext } from '../../../src/labs/open.ts';
+import { runChapters } from '../../../src/api/run-chapters.ts';
 import { countRoundTrips } from '../../hosts/round-trips.ts';
 import { hasHardwareKvm } from '../hardware-kvm.ts';
 import {

@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { getSandboxNsenterArgs } from '../../../src/sandbox/host/start.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { getSandboxNsenterArgs } from '../../../src/places/sandbox/host/start.ts';
 import {
   directory as parent,
   type CliResult,
@@ -13,7 +13,7 @@ import {
   parseSummary,
   logDuration,
 } from '../lab.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 
 /*
  * Tests `hosts:` in lab.yaml. ayanami and rei are another lab's two sandbox hosts, which already share /guests and

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import {
   directory,
   environment,

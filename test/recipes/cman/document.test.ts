@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runLab } from '../../cli/in-process.ts';
 import { parseJsonLines } from '../../cli/process.ts';
-import type { SimulatorState } from '../../../src/simulator/state.ts';
+import type { SimulatorState } from '../../../src/places/simulator/state.ts';
 import { useCookbookLab } from './cookbook-lab.ts';
 
 /* Tests the cookbook lab (examples/document.yaml) on a simulated cookbook-era dom0. */

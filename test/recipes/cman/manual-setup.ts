@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect } from 'vitest';
-import type { ProgramCall } from '../../../src/simulator/call.ts';
-import { runProgram } from '../../../src/simulator/programs.ts';
-import { listRunningGuests } from '../../../src/simulator/guests.ts';
-import { WorldStore } from '../../../src/simulator/world-store.ts';
+import type { ProgramCall } from '../../../src/places/simulator/call.ts';
+import { runProgram } from '../../../src/places/simulator/programs.ts';
+import { listRunningGuests } from '../../../src/places/simulator/guests.ts';
+import { WorldStore } from '../../../src/places/simulator/world-store.ts';
 import {
   getCookbookLab,
   renderXmDomainFile,

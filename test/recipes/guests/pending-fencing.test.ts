@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { waitForPendingFencing } from '../../../recipes/guests/pending-fencing.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { UnreachableError } from '../../../src/model/errors.ts';
 import type { Argv, Host, HostReader } from '../../../src/model/host.ts';
 

@@ -2,19 +2,19 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { HostConnectionPool } from '../../../src/hosts/connection-pool.ts';
 import { applyOciDigests } from '../../../src/config/oci.ts';
 import { runOrThrow } from '../../../src/util/run-or-throw.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
 import {
   ensureRootfsCopied,
   readImageTagDigests,
   ensureImageTagsRecorded,
-} from '../../../src/sandbox/host/container-rootfs.ts';
-import { readUsedCacheEntries } from '../../../src/sandbox/cache.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
-import type { SharedRootfsPaths } from '../../../src/images/disk-image.ts';
+} from '../../../src/places/sandbox/host/container-rootfs.ts';
+import { readUsedCacheEntries } from '../../../src/places/sandbox/cache.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
+import type { SharedRootfsPaths } from '../../../src/steps/images/disk-image.ts';
 
 test('a lab records a new image digest once, even without a cache', async () => {
   const home = mkdtempSync(join(tmpdir(), 'tags-'));

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { HostReader } from '../../../src/model/host.ts';
-import { readSandboxExitReason } from '../../../src/sandbox/host/exit-reason.ts';
-import { isUserKilledAtLogout } from '../../../src/sandbox/host/logout.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
+import { readSandboxExitReason } from '../../../src/places/sandbox/host/exit-reason.ts';
+import { isUserKilledAtLogout } from '../../../src/places/sandbox/host/logout.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
 
 const sandbox = getSandboxPaths('ended');
 

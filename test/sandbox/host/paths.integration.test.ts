@@ -1,6 +1,6 @@
 import { chownSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { createTempDirectory } from '../../cli/process.ts';
 
 test('with `sudo -E`, root keeps its files out of the user’s home', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { getSandboxPaths, getWorkerStateHome } from '../../../src/sandbox/host/paths.ts';
-import { getLocalMachine, applyDirectoryOverride } from '../../../src/sandbox/machines.ts';
+import { getSandboxPaths, getWorkerStateHome } from '../../../src/places/sandbox/host/paths.ts';
+import { getLocalMachine, applyDirectoryOverride } from '../../../src/places/sandbox/machines.ts';
 
 test('`directory` in lab.yaml overrides the XDG variables, and a worker cluster still has its own sandbox', () => {
   const getPaths = (XDG_STATE_HOME: string) =>

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { SandboxMachine } from '../../../src/config/lab.ts';
 import type { CommandChange } from '../../../src/model/change.ts';
 import type { LabError } from '../../../src/model/errors.ts';
 import type { Argv, Host, CommandResult } from '../../../src/model/host.ts';
 import type { Step, Task } from '../../../src/model/step.ts';
-import { createAppArmorProfile } from '../../../src/sandbox/host/allow-namespaces.ts';
-import { assertSandboxRequirements } from '../../../src/sandbox/host/requirements.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { destroySandboxChapter } from '../../../src/sandbox/host/stop.ts';
+import { createAppArmorProfile } from '../../../src/places/sandbox/host/allow-namespaces.ts';
+import { assertSandboxRequirements } from '../../../src/places/sandbox/host/requirements.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { destroySandboxChapter } from '../../../src/places/sandbox/host/stop.ts';
 
 type StringMap = Readonly<Record<string, string>>;
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { createLabResolver, parseLab } from '../../../src/drivers/parse-lab.ts';
+import { createLabResolver, parseLab } from '../../../src/labs/parse-lab.ts';
 import type { Argv, HostReader } from '../../../src/model/host.ts';
 import {
   resolveBlockedRoutes,
   resolveAllowedRoutes,
   planRouteChanges,
   readSandboxRoutes,
-} from '../../../src/sandbox/host/routes.ts';
+} from '../../../src/places/sandbox/host/routes.ts';
 
 const yaml = (extraYaml: string) => `hypervisor: kvm\nguests: {molly: {}}\n${extraYaml}`;
 const createLab = (extraYaml = '') => parseLab(yaml(extraYaml), 'lab.yaml');

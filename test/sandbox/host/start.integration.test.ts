@@ -7,13 +7,13 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { localChannel } from '../../../src/hosts/channel.ts';
 import { ShellHost } from '../../../src/hosts/shell-host.ts';
 import { getErrorMessage } from '../../../src/model/errors.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { openSandboxChannel } from '../../../src/sandbox/host/channel.ts';
-import { inUserNamespaceArgv } from '../../../src/sandbox/namespaces.ts';
-import { startSandboxDetachedArgv } from '../../../src/sandbox/host/start.ts';
-import { killSandboxHostCommand } from '../../../src/sandbox/host/stop.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { openSandboxChannel } from '../../../src/places/sandbox/host/channel.ts';
+import { inUserNamespaceArgv } from '../../../src/places/sandbox/namespaces.ts';
+import { startSandboxDetachedArgv } from '../../../src/places/sandbox/host/start.ts';
+import { killSandboxHostCommand } from '../../../src/places/sandbox/host/stop.ts';
 import { createTempDirectory } from '../../cli/process.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 
 const { isRoot } = getLocalMachine();
 

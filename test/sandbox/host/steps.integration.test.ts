@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { inMountNamespaceArgv } from '../../../src/sandbox/namespaces.ts';
+import { inMountNamespaceArgv } from '../../../src/places/sandbox/namespaces.ts';
 import { createTempDirectory } from '../../cli/process.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { planChanges } from '../planned-changes.ts';
 
 test('no other program can keep the mounts of an image build busy', async () => {

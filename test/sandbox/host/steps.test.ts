@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { listLabImages } from '../../../src/config/lab.ts';
 import type { Step, Task } from '../../../src/model/step.ts';
-import { getSandboxPaths } from '../../../src/sandbox/host/paths.ts';
-import { sandboxChapter } from '../../../src/sandbox/host/steps.ts';
-import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { sandboxChapter } from '../../../src/places/sandbox/host/steps.ts';
+import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { guestImages, planChanges, sandboxLab } from '../planned-changes.ts';
 
 const sandbox = getSandboxPaths(sandboxLab.name);

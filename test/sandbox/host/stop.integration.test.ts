@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { killSandboxHostCommand } from '../../../src/sandbox/host/stop.ts';
+import { killSandboxHostCommand } from '../../../src/places/sandbox/host/stop.ts';
 import { createTempDirectory } from '../../cli/process.ts';
 
 /** Starts a stand-in for unshare(1), with the directory in its arguments and a child named systemd. */

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Disk } from '../../../src/config/lab.ts';
 import { $ } from '../../../src/model/change.ts';
-import type { SeedOptions } from '../../../src/simulator/index.ts';
+import type { SeedOptions } from '../../../src/places/simulator/index.ts';
 import { ensureCmanConfigReloaded } from '../../../src/drivers/clusters/cman/configuration.ts';
 import { ensureQdiskInitialised, waitForQdiskVote } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
 import { getWorldReaders, withQuorumDisk } from '../world.ts';

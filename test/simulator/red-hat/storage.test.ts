@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync, rmSync, truncateSync, writeFileSync,
 import { expect, test } from 'vitest';
 import type { SharedStorage } from '../../../src/config/lab.ts';
 import type { Change } from '../../../src/model/change.ts';
-import type { Gfs2Filesystem, SimulatorState } from '../../../src/simulator/state.ts';
+import type { Gfs2Filesystem, SimulatorState } from '../../../src/places/simulator/state.ts';
 import { filterLabToNodes } from '../../../src/config/nodes.ts';
 import { sharedStorageChapter } from '../../../recipes/cman/10-shared-storage.ts';
 import { stopGuestsChapter } from '../../../recipes/runs/down.ts';

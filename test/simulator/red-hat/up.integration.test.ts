@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { stopGuestsChapter } from '../../../recipes/runs/down.ts';
 import { runTestChapters } from '../run-chapters.ts';
-import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { getCookbookLab, createRedHatWorld, createRunningRedHatLab } from './world.ts';
 import { collectFailureHints } from './failure-hints.ts';
 

@@ -6,7 +6,7 @@ import {
   type DoctorCheck,
   okResultIfAllResponded,
   readFromAllGuests,
-} from '../../../doctor/checks/check.ts';
+} from '../../checks/check.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
 import type { ClusterReader } from '../cluster-driver.ts';

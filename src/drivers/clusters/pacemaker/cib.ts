@@ -10,8 +10,8 @@ import { type Change, command, decodeText, file } from '../../../model/change.ts
 import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
-import { matchNvpairsByName } from './match-nvpairs.ts';
-import { findAlteredAttributes } from './stored-values.ts';
+import { matchNvpairsByName } from './resource-file/match-nvpairs.ts';
+import { findAlteredAttributes } from './resource-file/stored-values.ts';
 
 const bootstrapSetId = 'cib-bootstrap-options';
 

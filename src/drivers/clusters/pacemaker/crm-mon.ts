@@ -16,8 +16,13 @@ import { task } from '../../../steps/task.ts';
 import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
 import { findElementsByTag, parseCibScore } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
-import { listAwaitingPromotion } from './promotion.ts';
-import { listUniqueResourceIds, type PacemakerSettings, parsePacemakerSettings, stripCloneSuffix } from './settings.ts';
+import { listAwaitingPromotion } from './diagnosis/promotion.ts';
+import {
+  listUniqueResourceIds,
+  type PacemakerSettings,
+  parsePacemakerSettings,
+  stripCloneSuffix,
+} from './cluster/settings.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 import { formatElapsed } from '../../../util/text.ts';
 

@@ -5,17 +5,22 @@ import type { ClusterDriver } from '../cluster-driver.ts';
 import { checkQuorumAfterRemoval } from '../quorum.ts';
 import { validateGfs2Config } from '../gfs2.ts';
 import { initialCibFile } from './cib.ts';
-import { renderCorosyncConf, corosyncPaths, canReloadCorosyncConf, mergeCorosyncConf } from './corosync-conf.ts';
-import { getFenceDelaySeconds } from './fence-delay.ts';
-import { listVirtualIps } from './virtual-ips.ts';
-import { listResourceFilePackages } from './resource-file-format.ts';
-import { fenceTimingCheck, fencingResourcesCheck } from './fencing-checks.ts';
-import { buildSbdGuestFiles } from './quorum-disk.ts';
+import {
+  renderCorosyncConf,
+  corosyncPaths,
+  canReloadCorosyncConf,
+  mergeCorosyncConf,
+} from './cluster/corosync-conf.ts';
+import { getFenceDelaySeconds } from './fencing/delay.ts';
+import { listVirtualIps } from './resource-file/virtual-ips.ts';
+import { listResourceFilePackages } from './resource-file/format.ts';
+import { fenceTimingCheck, fencingResourcesCheck } from './fencing/checks.ts';
+import { buildSbdGuestFiles } from './cluster/quorum-disk.ts';
 import { readIfReachable } from '../../../model/errors.ts';
-import { pacemakerRunningCheck, corosyncFilesInSyncCheck } from './cluster-checks.ts';
+import { pacemakerRunningCheck, corosyncFilesInSyncCheck } from './diagnosis/checks.ts';
 import { pacemakerReader } from './reader.ts';
-import { usesManagedFencing } from './resource-file-scan.ts';
-import { checkVotequorumSettings } from './votequorum.ts';
+import { usesManagedFencing } from './resource-file/scan.ts';
+import { checkVotequorumSettings } from './cluster/votequorum.ts';
 
 /**
  * After a node is fenced, dlm_controld asks Pacemaker to confirm that it is off. Debian 13 ships Pacemaker 3, but

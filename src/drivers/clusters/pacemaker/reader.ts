@@ -1,10 +1,10 @@
 import type { HostReader } from '../../../model/host.ts';
 import type { ClusterReader } from '../cluster-driver.ts';
 import { type PacemakerState, readPacemakerState, isPacemakerIdle, waitForIdleChange } from './crm-mon.ts';
-import { readPacemakerProblems } from './problems.ts';
-import { isConfiguredNode } from './rejoin.ts';
-import { readConfigDifferences } from './differences.ts';
-import { storageResourceIds } from './desired-resources.ts';
+import { readPacemakerProblems } from './diagnosis/problems.ts';
+import { isConfiguredNode } from './cluster/rejoin.ts';
+import { readConfigDifferences } from './resource-file/differences.ts';
+import { storageResourceIds } from './resource-file/desired-resources.ts';
 
 /**
  * Reads one guest's view of the cluster. Pacemaker may report a node that the user removed as offline indefinitely,

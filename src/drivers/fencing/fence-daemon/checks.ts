@@ -1,13 +1,7 @@
 import type { LabOnHost } from '../../../config/lab.ts';
-import {
-  brokenResult,
-  type DoctorCheck,
-  createDoctorCheck,
-  createCommandFix,
-  okResult,
-} from '../../../doctor/checks/check.ts';
-import { keyMissingOnHostCause } from '../../../doctor/checks/keys.ts';
-import { multicastFencingChecks } from '../../../doctor/checks/multicast.ts';
+import { brokenResult, type DoctorCheck, createDoctorCheck, createCommandFix, okResult } from '../../checks/check.ts';
+import { keyMissingOnHostCause } from '../../checks/keys.ts';
+import { multicastFencingChecks } from '../../checks/multicast.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import { decodeText } from '../../../model/change.ts';
 import { reconfigureDaemonFix } from '../diagnose-request.ts';

@@ -1,6 +1,6 @@
 import { getHostAddressOrDefault, type Lab, type LabOnHost } from '../../../config/lab.ts';
 import { getHostPaths } from '../../../config/paths.ts';
-import { createCommandFix, type Fix } from '../../../doctor/checks/check.ts';
+import { createCommandFix, type Fix } from '../../checks/check.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import { getUnitFilePath } from '../../../steps/unit-file.ts';
 import { getXlGuestUnitName } from '../../hypervisors/xen-xl/guest-unit.ts';

@@ -1,12 +1,6 @@
-import {
-  brokenResult,
-  type Cause,
-  type DoctorCheck,
-  createDoctorCheck,
-  okResult,
-} from '../../../doctor/checks/check.ts';
-import { keyMissingOnHostCause } from '../../../doctor/checks/keys.ts';
-import { multicastFencingChecks } from '../../../doctor/checks/multicast.ts';
+import { brokenResult, type Cause, type DoctorCheck, createDoctorCheck, okResult } from '../../checks/check.ts';
+import { keyMissingOnHostCause } from '../../checks/keys.ts';
+import { multicastFencingChecks } from '../../checks/multicast.ts';
 import { type LabOnHost, addressPlaceholder } from '../../../config/lab.ts';
 import { decodeText } from '../../../model/change.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';

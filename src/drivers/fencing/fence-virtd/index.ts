@@ -1,5 +1,5 @@
 import { chapterIds } from '../../../model/ids.ts';
-import { createRerunChaptersFix } from '../../../doctor/checks/check.ts';
+import { createRerunChaptersFix } from '../../checks/check.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import { decodeText } from '../../../model/change.ts';

@@ -1,4 +1,4 @@
-import { createCommandFix, type Fix } from '../../../doctor/checks/check.ts';
+import { createCommandFix, type Fix } from '../../checks/check.ts';
 import type { Lab, LabOnHost } from '../../../config/lab.ts';
 import { fenceXvmDefaults } from '../fence-xvm.ts';
 

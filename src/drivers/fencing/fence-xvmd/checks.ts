@@ -4,8 +4,8 @@ import {
   type DoctorCheck,
   createDoctorCheck,
   okResult,
-} from '../../../doctor/checks/check.ts';
-import { multicastFencingChecks } from '../../../doctor/checks/multicast.ts';
+} from '../../checks/check.ts';
+import { multicastFencingChecks } from '../../checks/multicast.ts';
 import type { LabOnHost } from '../../../config/lab.ts';
 import { chapterIds } from '../../../model/ids.ts';
 import { readXvmdStatus } from './process.ts';

@@ -1,7 +1,7 @@
 import type { Lab } from '../../../config/lab.ts';
 import { getTokenTimeoutMs } from '../../../config/token-timeout.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
-import { getSbdTimeouts } from '../../clusters/pacemaker/quorum-disk.ts';
+import { getSbdTimeouts } from '../../clusters/pacemaker/cluster/quorum-disk.ts';
 import { createAgentDriverBase, diagnoseFenceDevice, type FenceAgent, type FencingDriver } from '../fencing-driver.ts';
 import { formatCommandTranscript } from '../null-test.ts';
 

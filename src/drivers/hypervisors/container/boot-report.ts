@@ -1,4 +1,4 @@
-import type { BootReport } from '../../../doctor/checks/addresses.ts';
+import type { BootReport } from '../../checks/addresses.ts';
 import { readLoadFactor, readEpochSeconds } from '../../../facts/machine.ts';
 import { hasCountedOomKill } from '../../../facts/oom-kills.ts';
 import type { Guest } from '../../../config/lab.ts';

@@ -1,7 +1,7 @@
 import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
 
-/** Where a sandbox host mounts the cgroup v1 controllers that it may use (namespaces/boot.pl). */
+/** Where a sandbox host mounts the cgroup v1 controllers that it may use (hosts/namespaces/boot.pl). */
 export const cgroupsV1Path = '/run/cgroups-v1';
 
 /** The controllers that run-with-limits.sh needs, and what each one limits. */

@@ -1,6 +1,6 @@
 import { renderShellVariables } from '../../../util/quote.ts';
 import type { Lab } from '../../../config/lab.ts';
-import { namespaceBootScript, gatherMountsScript } from '../../../namespaces/index.ts';
+import { namespaceBootScript, gatherMountsScript } from '../../../hosts/namespaces/index.ts';
 import { shareListPath } from '../../../steps/mounts/shares.ts';
 import bootContainer from './boot-container.sh';
 import connectNicsScript from './connect-nics.sh';

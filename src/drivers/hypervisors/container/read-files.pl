@@ -9,7 +9,7 @@
 #   digest   the output of sha256sum(1)
 use strict;
 use warnings;
-require "../../../namespaces/system-calls.pl";
+require "../../../hosts/namespaces/system-calls.pl";
 
 my ($MS_RDONLY, $RESOLVE_IN_ROOT) = (1, 0x10);
 # One byte more than lab's 8 MiB file size limit.

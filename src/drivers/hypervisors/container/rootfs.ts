@@ -7,7 +7,7 @@ import type { HostReader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { HostReaders, Task } from '../../../model/step.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
-import type { SharedRootfsPaths } from '../../../images/disk-image.ts';
+import type { SharedRootfsPaths } from '../../../steps/images/disk-image.ts';
 import { task } from '../../../steps/task.ts';
 import { getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import wipeContainerScript from './wipe-container.sh';

@@ -5,7 +5,7 @@
 # mount namespace.
 use strict;
 use warnings;
-require "../../../namespaces/system-calls.pl";
+require "../../../hosts/namespaces/system-calls.pl";
 
 my ($rootfs, $changes, $work, $directory, @paths_to_remove) = @ARGV;
 umask 022;

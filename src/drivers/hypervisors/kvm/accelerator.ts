@@ -6,7 +6,7 @@ import {
   createDoctorCheck,
   okResult,
   joinNames,
-} from '../../../doctor/checks/check.ts';
+} from '../../checks/check.ts';
 import {
   createKvmProbe,
   detectKnownKvmProblem,

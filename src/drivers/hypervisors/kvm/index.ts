@@ -1,6 +1,6 @@
 import { HOST_LABS_DIRECTORY } from '../../../config/paths.ts';
-import { hostReachableCheck } from '../../../doctor/checks/addresses.ts';
-import { okResult } from '../../../doctor/checks/check.ts';
+import { hostReachableCheck } from '../../checks/addresses.ts';
+import { okResult } from '../../checks/check.ts';
 import { readCpuArchitecture, findArchitectureProblem } from '../../../facts/cpu-architecture.ts';
 import { requireCondition } from '../../../steps/task.ts';
 import { listBootFilePaths } from '../boot-files.ts';

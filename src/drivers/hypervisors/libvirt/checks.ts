@@ -1,4 +1,4 @@
-import { bridgeCheck } from '../../../doctor/checks/bridge.ts';
+import { bridgeCheck } from '../../checks/bridge.ts';
 import {
   brokenResult,
   type Cause,
@@ -7,7 +7,7 @@ import {
   createCommandFix,
   getFirstLine,
   okResult,
-} from '../../../doctor/checks/check.ts';
+} from '../../checks/check.ts';
 import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import { readUnfinishedRestore } from '../../../facts/unfinished-restore.ts';
 import { describeUnfinishedSave, readUnfinishedSave } from '../../../facts/unfinished-save.ts';

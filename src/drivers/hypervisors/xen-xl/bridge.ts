@@ -2,8 +2,8 @@ import { isInSubnet, parseSubnet, type Subnet, numberToIpv4 } from '../../../con
 import { getHostAddressOrDefault, type Lab, type LabOnHost, type Network } from '../../../config/lab.ts';
 import { formatPatchedYamlLines, buildNetworkPatch } from '../../../config/config-patch.ts';
 import { getHostPaths, HOST_LABS_DIRECTORY } from '../../../config/paths.ts';
-import { causeToUnmetRequirement } from '../../../doctor/checks/check.ts';
-import { diagnoseGuestIsolation } from '../../../doctor/checks/firewall-checks.ts';
+import { causeToUnmetRequirement } from '../../checks/check.ts';
+import { diagnoseGuestIsolation } from '../../checks/firewall-checks.ts';
 import { readNicAddresses } from '../../../facts/host-address.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import { renderShellVariables } from '../../../util/quote.ts';

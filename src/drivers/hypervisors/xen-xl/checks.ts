@@ -1,6 +1,6 @@
 import { chapterIds } from '../../../model/ids.ts';
 import type { Guest, LabOnHost } from '../../../config/lab.ts';
-import { bridgeCheck } from '../../../doctor/checks/bridge.ts';
+import { bridgeCheck } from '../../checks/bridge.ts';
 import {
   brokenResult,
   type Cause,
@@ -8,7 +8,7 @@ import {
   type DoctorCheck,
   createDoctorCheck,
   okResult,
-} from '../../../doctor/checks/check.ts';
+} from '../../checks/check.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { nicsOnBridgeCheck } from '../nics-on-bridge.ts';

@@ -1,5 +1,5 @@
 import { type Guest, type Image, isDevicePath, type Lab } from '../../../config/lab.ts';
-import { formatFixHint } from '../../../doctor/checks/check.ts';
+import { formatFixHint } from '../../checks/check.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { renderVifSpec } from '../../../formats/vif-spec.ts';

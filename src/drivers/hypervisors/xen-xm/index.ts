@@ -1,6 +1,6 @@
 import { listLabImages } from '../../../config/lab.ts';
 import type { LabConfig } from '../../../config/schema/index.ts';
-import { bridgeCheck } from '../../../doctor/checks/bridge.ts';
+import { bridgeCheck } from '../../checks/bridge.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { renderVifSpec } from '../../../formats/vif-spec.ts';
 import { command } from '../../../model/change.ts';

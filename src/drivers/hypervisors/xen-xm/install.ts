@@ -9,7 +9,7 @@ import { waitForCondition, task } from '../../../steps/task.ts';
 import type { Task } from '../../../model/step.ts';
 import type { Image, Lab } from '../../../config/lab.ts';
 import { readXmDomains } from './xm-list.ts';
-import { typicalRootfsBytes } from '../../../images/debian-image.ts';
+import { typicalRootfsBytes } from '../../../steps/images/debian-image.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { formatRecreateHint } from '../../../steps/incomplete-files.ts';
 import { findSecrets } from '../../../model/secret-layouts.ts';

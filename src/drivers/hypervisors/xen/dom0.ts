@@ -5,8 +5,8 @@ import {
   type DoctorCheck,
   formatFixHint,
   okResult,
-} from '../../../doctor/checks/check.ts';
-import { hostReachableCheck } from '../../../doctor/checks/addresses.ts';
+} from '../../checks/check.ts';
+import { hostReachableCheck } from '../../checks/addresses.ts';
 import { xenCapabilitiesPath, readDom0State } from '../../../facts/dom0.ts';
 import type { LabOnHost } from '../../../config/lab.ts';
 import { LabError, RefusedError } from '../../../model/errors.ts';

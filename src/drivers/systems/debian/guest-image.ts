@@ -1,9 +1,9 @@
 import { listServicePresets } from '../../../steps/disabled-services.ts';
 import type { Image, Lab } from '../../../config/lab.ts';
 import { toInlineScript } from '../../../model/sh.ts';
-import { type DebianImageSpec, skipSshdConfigTestDropIn } from '../../../images/debian-image.ts';
-import { computeImageCacheKey } from '../../../images/disk-image.ts';
-import { imageMarkerPath } from '../../../images/install-image.ts';
+import { type DebianImageSpec, skipSshdConfigTestDropIn } from '../../../steps/images/debian-image.ts';
+import { computeImageCacheKey } from '../../../steps/images/disk-image.ts';
+import { imageMarkerPath } from '../../../steps/images/install-image.ts';
 import { xenGuestKernelCmdline, kernelDependentUnits, type ImageRequirements } from '../system-driver.ts';
 import copyCertificates from './copy-certificates.sh';
 import unpackKernel from './unpack-kernel.sh';

@@ -1,5 +1,5 @@
-import type { LabContext } from '../../../context/context.ts';
-import { assertNotInterrupted } from '../../../context/session.ts';
+import type { LabContext } from '../../../labs/open.ts';
+import { assertNotInterrupted } from '../../../labs/session.ts';
 import { type OcfAction, ocfExitCodes, type ResourceAgent } from '../../clusters/inspection.ts';
 import { isExpectedFailure, LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';

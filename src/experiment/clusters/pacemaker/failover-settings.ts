@@ -2,7 +2,7 @@ import type { Lab } from '../../../config/lab.ts';
 import { filterLabToNodes } from '../../../config/nodes.ts';
 import { parseYamlSource } from '../../../config/yaml-source.ts';
 import { readCib } from '../../../drivers/clusters/pacemaker/cib.ts';
-import { usesManagedFencing } from '../../../drivers/clusters/pacemaker/resource-file-scan.ts';
+import { usesManagedFencing } from '../../../drivers/clusters/pacemaker/resource-file/scan.ts';
 import { isClusterManaged } from '../../../drivers/manual-cluster.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';

@@ -1,4 +1,4 @@
-import { parseNodeHealth } from '../../../drivers/clusters/pacemaker/health.ts';
+import { parseNodeHealth } from '../../../drivers/clusters/pacemaker/diagnosis/health.ts';
 import { healthCheckArgv } from '../../../drivers/clusters/service/health.ts';
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { isExpectedFailure } from '../../../model/errors.ts';

@@ -1,6 +1,6 @@
 import { mergeFenceHistories, type ClusterView } from '../../../drivers/clusters/view.ts';
 import { listMembershipProblems } from '../../../drivers/clusters/problems.ts';
-import { listFailureErrors } from '../../../drivers/clusters/pacemaker/resource-problems.ts';
+import { listFailureErrors } from '../../../drivers/clusters/pacemaker/diagnosis/resource-problems.ts';
 import { quoteArgv, renderShellVariables } from '../../../util/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import type { Argv } from '../../../model/host.ts';

@@ -15,7 +15,7 @@ import { isCibFalse } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { collectRisks, type PossibleRisk } from './collect-risks.ts';
 import { describeNetworkMonitorRisk } from './connectivity.ts';
 import { findConstraintRisks } from './constraint-risks.ts';
-import { stripDelayNodeNames } from '../../../drivers/clusters/pacemaker/fence-delay.ts';
+import { stripDelayNodeNames } from '../../../drivers/clusters/pacemaker/fencing/delay.ts';
 import { readExternalStartRisks } from './outside-starts.ts';
 import {
   type CibWithStatus,

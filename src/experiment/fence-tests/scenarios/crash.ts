@@ -1,7 +1,7 @@
 import { faultsByName } from '../../faults/all.ts';
 import type { HostCommand } from '../../faults/commands.ts';
 import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
-import { appendLabSelectionFlags, type Session } from '../../../context/session.ts';
+import { appendLabSelectionFlags, type Session } from '../../../labs/session.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-outcome.ts';
 

@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Guest, hasContainerGuests, scopeLabToHost } from '../../../config/lab.ts';
-import type { LabContext } from '../../../context/context.ts';
-import { assertGuestResponds, createDoctorReaders } from '../../../context/diagnosis.ts';
-import { catchLabError } from '../../../doctor/checks/check.ts';
+import type { LabContext } from '../../../labs/open.ts';
+import { assertGuestResponds, createDoctorReaders } from '../../../api/diagnosis/diagnose-run.ts';
+import { catchLabError } from '../../../drivers/checks/check.ts';
 import { getDrivers } from '../../../drivers/index.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
 import { LabError } from '../../../model/errors.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/desired-resources.ts';
+import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { findMissingCibLines } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
 import { fenceXvmAgent } from '../../../../src/drivers/fencing/fence-xvm.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { InvalidInputError } from '../../../../src/model/errors.ts';
 
 /** Renders the fencing configuration for the guests in a YAML fragment. */

@@ -1,6 +1,6 @@
 import { getPrimaryGuest, type Guest, type Lab } from '../../../../src/config/lab.ts';
-import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 
 const lab = parseLab('{hypervisor: kvm, guests: [molly]}', 'lab.yaml');
 

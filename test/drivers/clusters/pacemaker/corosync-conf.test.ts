@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { canReloadCorosyncConf, mergeCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import {
+  canReloadCorosyncConf,
+  mergeCorosyncConf,
+} from '../../../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
 import { decodeText } from '../../../../src/model/change.ts';
 import { createRunningLab } from '../../../simulator/world.ts';
 import { renderTestCorosyncConf } from './corosync-conf-fixture.ts';

@@ -5,11 +5,11 @@ import {
   ensureFenceDevicesUpdatedInCibFiles,
   ensureFenceDevicesUpdatedInCluster,
   planFenceDeviceUpdate,
-} from '../../../../src/drivers/clusters/pacemaker/daemon-settings.ts';
-import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/desired-resources.ts';
-import { listOverwrittenFenceEdits } from '../../../../src/drivers/clusters/pacemaker/fencing-checksum.ts';
+} from '../../../../src/drivers/clusters/pacemaker/cluster/daemon-settings.ts';
+import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
+import { listOverwrittenFenceEdits } from '../../../../src/drivers/clusters/pacemaker/fencing/checksum.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { type Change, decodeText } from '../../../../src/model/change.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
-import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/desired-resources.ts';
+import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 
 const buildLab = (yaml: string) => filterLabToNodes(parseLab(`host: sandbox\n${yaml}`, 'lab.yaml'));
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseFenceTriggers } from '../../../../src/drivers/clusters/pacemaker/fenced-guests.ts';
+import { parseFenceTriggers } from '../../../../src/drivers/clusters/pacemaker/fencing/fenced-guests.ts';
 
 const failedStopLine = ' notice: Setting fail-count-route#stop_0[molly]: (unset) -> INFINITY';
 const stopTrigger = { guest: 'molly', resource: 'route', isStop: true };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ensureFencerConfigured } from '../../../../src/drivers/clusters/pacemaker/fencer.ts';
+import { ensureFencerConfigured } from '../../../../src/drivers/clusters/pacemaker/fencing/fencer.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
 
 const connectFailureLog = 'Starting Pacemaker fencer\nCould not connect to the CIB manager\n';

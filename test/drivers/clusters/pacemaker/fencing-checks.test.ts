@@ -4,9 +4,9 @@ import { scopeLabToHost } from '../../../../src/config/lab.ts';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
 import { clusterRunningCheck } from '../../../../src/drivers/clusters/checks.ts';
-import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/desired-resources.ts';
+import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { clusterChapter } from '../../../../recipes/pacemaker/9-cluster.ts';
 
 const lab = filterLabToNodes(

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { parseCrmMon } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { readConfigDifferences } from '../../../../src/drivers/clusters/pacemaker/differences.ts';
-import { detectFencingGap } from '../../../../src/drivers/clusters/pacemaker/fencing-gaps.ts';
-import { createFencingContext } from '../../../../src/drivers/clusters/pacemaker/fencing-steps.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { readConfigDifferences } from '../../../../src/drivers/clusters/pacemaker/resource-file/differences.ts';
+import { detectFencingGap } from '../../../../src/drivers/clusters/pacemaker/fencing/gaps.ts';
+import { createFencingContext } from '../../../../src/drivers/clusters/pacemaker/fencing/steps.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { renderXmlElement as xml } from '../../../../src/formats/xml.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { getExtendedDcDeadtime } from '../../../../src/drivers/clusters/pacemaker/large-cluster.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { getExtendedDcDeadtime } from '../../../../src/drivers/clusters/pacemaker/cluster/large-cluster.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { clusterChapter } from '../../../../recipes/pacemaker/9-cluster.ts';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
 

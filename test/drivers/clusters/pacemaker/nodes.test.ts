@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
-import { ensureCorosyncNodeList } from '../../../../src/drivers/clusters/pacemaker/nodes.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
+import { ensureCorosyncNodeList } from '../../../../src/drivers/clusters/pacemaker/cluster/nodes.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { addMarkerChecksum } from '../../../../src/formats/ownership-marker.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Lab } from '../../../../src/config/lab.ts';
 import { initialCibFile, planCibUpdate } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
-import { listUnappliedParts } from '../../../../src/drivers/clusters/pacemaker/problems.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { listUnappliedParts } from '../../../../src/drivers/clusters/pacemaker/diagnosis/problems.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { decodeText } from '../../../../src/model/change.ts';
 
 const withDisk = parseLab('hypervisor: kvm', 'lab.yaml');

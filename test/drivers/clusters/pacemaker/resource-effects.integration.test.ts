@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parseInterruptions } from '../../../../src/drivers/clusters/pacemaker/resource-effects.ts';
+import { parseInterruptions } from '../../../../src/drivers/clusters/pacemaker/resource-file/effects.ts';
 import { runLab } from '../../../cli/in-process.ts';
 import { createTempDirectory } from '../../../cli/process.ts';
 

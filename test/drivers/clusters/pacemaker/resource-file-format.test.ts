@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import {
   assertIsScript,
   detectResourceFileFormat,
-} from '../../../../src/drivers/clusters/pacemaker/resource-file-format.ts';
-import { createResourceFileSource } from '../../../../src/drivers/clusters/pacemaker/resource-file-source.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+} from '../../../../src/drivers/clusters/pacemaker/resource-file/format.ts';
+import { createResourceFileSource } from '../../../../src/drivers/clusters/pacemaker/resource-file/source.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { runLab } from '../../../cli/in-process.ts';
 import { createTempDirectory } from '../../../cli/process.ts';
 

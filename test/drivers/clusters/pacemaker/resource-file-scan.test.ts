@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Lab } from '../../../../src/config/lab.ts';
-import { hasCompleteClusterConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file-scan.ts';
+import { hasCompleteClusterConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/scan.ts';
 
 test.each([
   ['<cib><configuration/></cib>', true],

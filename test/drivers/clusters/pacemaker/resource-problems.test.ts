@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseCibConfiguration } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
 import { parseCrmMon } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { listResourceProblems } from '../../../../src/drivers/clusters/pacemaker/resource-problems.ts';
+import { listResourceProblems } from '../../../../src/drivers/clusters/pacemaker/diagnosis/resource-problems.ts';
 
 const nodes = '<nodes><node name="a" online="true"/><node name="b" online="true"/></nodes>';
 const stopped = (id: string) => `<resource id="${id}" role="Stopped" managed="true"/>`;

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../../../recipes/index.ts';
-import { listVirtualIps } from '../../../../src/drivers/clusters/pacemaker/virtual-ips.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { listVirtualIps } from '../../../../src/drivers/clusters/pacemaker/resource-file/virtual-ips.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { createTempDirectory } from '../../../cli/process.ts';
 import {
   colocationXml,

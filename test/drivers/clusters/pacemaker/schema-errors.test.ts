@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { assertSchemaAccepts, listDuplicateIds } from '../../../../src/drivers/clusters/pacemaker/schema-errors.ts';
-import { parseUserConfiguration } from '../../../../src/drivers/clusters/pacemaker/user-configuration.ts';
+import {
+  assertSchemaAccepts,
+  listDuplicateIds,
+} from '../../../../src/drivers/clusters/pacemaker/resource-file/schema-errors.ts';
+import { parseUserConfiguration } from '../../../../src/drivers/clusters/pacemaker/resource-file/user-configuration.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
 
 test('an ID that is used twice is reported at its second use, unlike references and node IDs', () => {

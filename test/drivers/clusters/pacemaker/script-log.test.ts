@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { assertHasCommands } from '../../../../src/drivers/clusters/pacemaker/resource-file-format.ts';
-import { prepareScriptLaunch } from '../../../../src/drivers/clusters/pacemaker/resource-script.ts';
-import { validateScriptRun } from '../../../../src/drivers/clusters/pacemaker/script-log.ts';
+import { assertHasCommands } from '../../../../src/drivers/clusters/pacemaker/resource-file/format.ts';
+import { prepareScriptLaunch } from '../../../../src/drivers/clusters/pacemaker/resource-file/script.ts';
+import { validateScriptRun } from '../../../../src/drivers/clusters/pacemaker/resource-file/script-log.ts';
 
 const entry = (kind: string, line: number, code: number, command: string, errors = '') =>
   `${kind}:${line}:${code}:${btoa(command)}:${btoa(errors)}\n`;

@@ -3,7 +3,7 @@ import { listSelfAndDescendants, planCibUpdate } from '../../../../src/drivers/c
 import {
   describeAlteredValues,
   restoreNonAsciiCharacters,
-} from '../../../../src/drivers/clusters/pacemaker/stored-values.ts';
+} from '../../../../src/drivers/clusters/pacemaker/resource-file/stored-values.ts';
 import { parseXml } from '../../../../src/formats/xml.ts';
 import { decodeText, type FileChange } from '../../../../src/model/change.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { buildClusterChapters } from '../../../../recipes/pacemaker/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
 import { decodeText } from '../../../../src/model/change.ts';
 import { type Step, listChapterSteps, type Task } from '../../../../src/model/step.ts';

@@ -6,7 +6,7 @@ import { buildClusterChapters } from '../../../../recipes/pacemaker/index.ts';
 import { selectRestartChapters } from '../../../../recipes/runs/parts.ts';
 import { listChapterSteps } from '../../../../src/model/step.ts';
 import { toChangeRecord, formatChange } from '../../../../src/formats/change-output.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
 import { describeChange } from '../../../../src/model/change.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { filterLabToNodes } from '../../../../src/config/nodes.ts';
-import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
-import { checkVotequorumSettings } from '../../../../src/drivers/clusters/pacemaker/votequorum.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
-import { findVotequorumError, parseCorosyncConf } from '../../../../src/simulator/corosync.ts';
+import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
+import { checkVotequorumSettings } from '../../../../src/drivers/clusters/pacemaker/cluster/votequorum.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
+import { findVotequorumError, parseCorosyncConf } from '../../../../src/places/simulator/corosync.ts';
 
 const both = 'auto_tie_breaker: true, last_man_standing: true';
 

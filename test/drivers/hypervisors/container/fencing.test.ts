@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { listContainerRuntimeFiles } from '../../../../src/drivers/hypervisors/container/programs.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { createFakeHostRoot, cleanExitResult } from '../fake-host.ts';
 
 /* fence_virtd destroys only a container's domain. The libvirt hook and systemd must then stop the container. */

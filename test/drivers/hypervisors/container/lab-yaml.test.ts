@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 
 const parseContainerLab = (text: string) =>
   parseLab(`hypervisor: container\nguests: {molly: {}, frederick: {}}\n${text}`, 'lab.yaml');

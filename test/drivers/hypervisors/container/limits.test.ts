@@ -5,7 +5,7 @@ import {
   haltFirmwareFile,
   type listContainerRuntimeFiles,
 } from '../../../../src/drivers/hypervisors/container/programs.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
 
 const lab = parseLab('hypervisor: container\nguests: {molly: {}, frederick: {}}', 'lab.yaml');

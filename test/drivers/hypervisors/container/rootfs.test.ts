@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { getPrimaryGuest } from '../../../../src/config/lab.ts';
 import { ensureRootfsLinked, getContainerDirectory } from '../../../../src/drivers/hypervisors/container/rootfs.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { applyChange } from '../../../../src/engine/apply.ts';
 import { expandChanges } from '../../../../src/engine/expand.ts';
 import { describeDestructiveChanges } from '../../../../src/model/change.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createContainerSnapshotter } from '../../../../src/drivers/hypervisors/container/snapshots.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { getHostPaths } from '../../../../src/config/paths.ts';
 import type { HostReaders, Task } from '../../../../src/model/step.ts';
 import { getParentDirectory } from '../../../../src/steps/ownership.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../../src/config/lab.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import type { CommandChange } from '../../../../src/model/change.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
 import type { HostReaders, Task } from '../../../../src/model/step.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { getDrivers } from '../../../../src/drivers/index.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { convertDomainToEmulation, convertDomainToKvm } from '../../../../src/drivers/hypervisors/kvm/emulation.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
 

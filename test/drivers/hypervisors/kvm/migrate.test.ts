@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { kvmMigrateCommand } from '../../../../src/drivers/hypervisors/kvm/migrate.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import type { CommandChange } from '../../../../src/model/change.ts';
 import { createTempDirectory } from '../../../cli/process.ts';
 

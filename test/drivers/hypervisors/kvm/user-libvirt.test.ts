@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../../src/config/lab.ts';
 import { prerequisitesChapter } from '../../../../recipes/0-prerequisites.ts';
-import { createLabResolver } from '../../../../src/drivers/parse-lab.ts';
+import { createLabResolver } from '../../../../src/labs/parse-lab.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 import type { Step, Task } from '../../../../src/model/step.ts';
 

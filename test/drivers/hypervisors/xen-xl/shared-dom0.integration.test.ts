@@ -6,11 +6,11 @@ import { destroyChapter } from '../../../../recipes/runs/destroy.ts';
 import { stopGuestsChapter } from '../../../../recipes/runs/down.ts';
 import type { Guest } from '../../../../src/config/lab.ts';
 import { getHostPaths } from '../../../../src/config/paths.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { describeChange } from '../../../../src/model/change.ts';
-import { setPackageStates } from '../../../../src/simulator/packages.ts';
-import { rebootDom0 } from '../../../../src/simulator/power.ts';
-import { FileTree } from '../../../../src/simulator/file-tree.ts';
+import { setPackageStates } from '../../../../src/places/simulator/packages.ts';
+import { rebootDom0 } from '../../../../src/places/simulator/power.ts';
+import { FileTree } from '../../../../src/places/simulator/file-tree.ts';
 import { type TestRunResult, runTestChapters, snapshotDom0Files } from '../../../simulator/run-chapters.ts';
 import {
   createTestWorld,

@@ -7,7 +7,7 @@ import { parseCibResources, primitiveXml } from '../../clusters/cib-fixture.ts';
 import { buildClusterSample, simulateFault } from '../../verdict/scripted-history.ts';
 import { fakeGuests } from './fake-guests.ts';
 import { checkHistory } from '../../../../src/experiment/verdict/checkers/all.ts';
-import { parseLab } from '../../../../src/drivers/parse-lab.ts';
+import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { faultAt, buildPowerLoss } from '../../verdict/measured-record.ts';
 import type { ObservationPeriod } from '../../../../src/experiment/history/fault-history.ts';
 import { assertDefined } from '../../../../src/util/assert-defined.ts';

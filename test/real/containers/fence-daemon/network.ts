@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished } from 'vitest';
 import daemon from '../../../../src/drivers/fencing/fence-daemon/daemon.py';
-import { getLocalMachine } from '../../../../src/sandbox/machines.ts';
+import { getLocalMachine } from '../../../../src/places/sandbox/machines.ts';
 import client from './client.py';
 import xl from './xl.sh';
 

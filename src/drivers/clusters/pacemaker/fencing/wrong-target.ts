@@ -1,0 +1,89 @@
+import type { Lab } from '../../../../config/lab.ts';
+import type { Cause } from '../../../checks/check.ts';
+import { quoteArgv } from '../../../../util/quote.ts';
+import { joinWithAnd } from '../../../../util/text.ts';
+import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
+import { listSelfAndDescendants } from '../cib.ts';
+import { type UserFenceDevice, parseFenceDevice } from './user-devices.ts';
+import type { Element } from '../../../../formats/xml.ts';
+
+/*
+ * The fencer lists every device that claims to cover a node, without knowing which machine it would actually power
+ * off. lab does know this for the devices that it provides.
+ */
+
+/** Creates a cause whose fix sets a device option, or deletes it if no value is given. */
+function createWrongOptionCause(message: string, where: string, id: string, option: string, value?: string): Cause {
+  const change =
+    value === undefined ? ['--delete-parameter', option] : ['--set-parameter', option, '--parameter-value', value];
+  const command = quoteArgv(['crm_resource', '--resource', id, ...change]);
+  const advice = value === undefined ? `remove ${option} from ${id}` : `correct ${option} in ${id}`;
+  return { name: 'fencing-wrong-target', message, fix: { message: advice, command, where } };
+}
+
+/** Checks the domain that a device sends to fence_virtd: an explicit option, or the node's pcmk_host_map entry. */
+function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: string): Cause | undefined {
+  const values = new Map(options.toReversed());
+  const targetOption = ['port', 'plug', 'domain'].find((name) => values.has(name));
+  const entries = (values.get('pcmk_host_map') ?? '').split(/[;\s]+/).map((entry) => entry.split(/[:=]/));
+  const target = values.get(targetOption ?? '') ?? entries.find(([name]) => name === node)?.[1] ?? node;
+  const guest = lab.guests.find(({ name, uuid }) => target === name || target === uuid);
+  if (guest?.name === node) return undefined;
+  const names = lab.guests.map(({ name }) => name);
+  const consequence = guest
+    ? `so it would fence ${guest.name} instead`
+    : `but the only guests are ${joinWithAnd(names)}`;
+  const map = entries.flatMap(([name = '']) => (name === '' ? [] : `${name}:${name}`)).join(';');
+  const message = `${id} maps ${node} to ${target}, ${consequence}`;
+  if (targetOption) return createWrongOptionCause(message, node, id, targetOption);
+  // One command corrects the map for all nodes, so they share their fix.
+  const where = lab.guests.find(({ cluster }) => cluster)?.name ?? node;
+  return createWrongOptionCause(message, where, id, 'pcmk_host_map', map);
+}
+
+/** Checks the options that distinguish the target guest's BMC from the other BMCs. */
+function findWrongBmc(lab: Lab, agent: FenceAgent, { id, options }: UserFenceDevice, node: string): Cause | undefined {
+  const optionsByGuest = new Map(lab.guests.map((guest) => [guest.name, agent.options(lab, guest)]));
+  // A PDU's host map assigns an outlet to each node.
+  const map = new Map(options).get('pcmk_host_map')?.split(/[;\s]+/) ?? [];
+  const entry = map.find((mapping) => mapping.startsWith(`${node}:`));
+  const expectedEntry = optionsByGuest.get(node)?.pcmk_host_map;
+  if (entry !== undefined && expectedEntry !== undefined && entry !== expectedEntry) {
+    const corrected = map.map((mapping) => (mapping === entry ? String(expectedEntry) : mapping)).join(';');
+    const message = `${id} has ${entry} in pcmk_host_map, but the correct entry is ${String(expectedEntry)}`;
+    return createWrongOptionCause(message, node, id, 'pcmk_host_map', corrected);
+  }
+  for (const [name, value] of options) {
+    const expected = optionsByGuest.get(node)?.[name];
+    const [other] =
+      [...optionsByGuest].find(([, guestOptions]) => name in guestOptions && String(guestOptions[name]) === value) ??
+      [];
+    if (expected === undefined || other === undefined || String(expected) === value || name.startsWith('pcmk_'))
+      continue;
+    const message = `${id} targets ${node}, but its ${name} parameter points to ${other}'s fence device`;
+    return createWrongOptionCause(message, node, id, name, String(expected));
+  }
+  return undefined;
+}
+
+/**
+ * Explains why the devices that claim to cover a node would not fence it. Returns undefined if they look correct.
+ * @param agents - the agents used by lab's fence devices
+ */
+export function findWrongFenceTarget(
+  lab: Lab,
+  agents: readonly FenceAgent[],
+  configuration: Element,
+  node: string,
+  ids: readonly string[],
+): Cause | undefined {
+  const devices = listSelfAndDescendants(configuration).flatMap((item) =>
+    ids.includes(item.attributes.id ?? '') ? (parseFenceDevice(configuration, item) ?? []) : [],
+  );
+  const causes = devices.map((device) => {
+    if (device.agent === 'fence_xvm') return findWrongDomain(lab, device, node);
+    const agent = agents.find(({ name }) => name === device.agent);
+    return agent && findWrongBmc(lab, agent, device, node);
+  });
+  return causes.find((cause) => cause !== undefined);
+}

@@ -1,0 +1,187 @@
+import { dirname, resolve } from 'node:path';
+import { resolveLabHosts, resolveLabFromSpec, type DiscoveredLabState } from '../config/resolve-lab.ts';
+import { assignGuestIdentities } from '../config/existing-guests.ts';
+import { toInvalidInputError, zodIssuesToConfigErrors } from '../config/config-errors.ts';
+import type { Lab } from '../config/lab.ts';
+import { createLocalFileResolver, readResourceFile } from '../config/local-files.ts';
+import { validateMounts, resolveMounts } from '../config/mounts.ts';
+import { validateLanOnUserHosts, resolveNetworkSpecs } from '../config/networks.ts';
+import { resolveOciArchivePaths } from '../config/oci.ts';
+import { validateFenceOptions } from '../config/fence-options.ts';
+import { validateNoRemovedSettings, dropLegacyHostClusterKey } from '../config/removed-settings.ts';
+import { findRenamedKeys, migrateStoredLabFile } from '../config/renamed-settings.ts';
+import { validateLabSpec } from '../config/validate-spec.ts';
+import { buildLabJsonSchema, buildLabSchema, type LabConfig, type LabSpec } from '../config/schema/index.ts';
+import { createGuestSetupResolver } from '../config/setup.ts';
+import { parseYamlSource, type YamlSource } from '../config/yaml-source.ts';
+import { validateDriverSupport, driverNames, applyDriverDefaults } from '../drivers/driver-selection.ts';
+import { clusterDrivers, listFencingDrivers, findHypervisorDriver, assertDriverDefined } from '../drivers/index.ts';
+import { InvalidInputError } from '../model/errors.ts';
+import { registerPublicNames, registerScriptSecrets } from '../model/secrets.ts';
+import { registerCibSecrets } from '../formats/xml.ts';
+import { registerLabSecrets } from '../config/lab-secrets.ts';
+
+/** Cached, because building the schema takes longer than parsing a file with it. */
+let schema: ReturnType<typeof buildLabSchema> | undefined;
+
+type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices' | 'virtualIps'>;
+
+/** Validates lab.yaml against the schema. This phase needs no information about the hosts. */
+function parseConfig(source: YamlSource, file: string): ScannedConfig {
+  const data = dropLegacyHostClusterKey(source.data);
+  const obsoleteKeyErrors = [...validateNoRemovedSettings(data), ...findRenamedKeys(source)];
+  if (obsoleteKeyErrors.length > 0) throw toInvalidInputError(source, obsoleteKeyErrors);
+  schema ??= buildLabSchema(driverNames);
+  const { data: parsed, error } = schema.safeParse(data, { reportInput: true, jitless: true });
+  if (!parsed) throw toInvalidInputError(source, zodIssuesToConfigErrors(error.issues));
+  const config = scanResourceFile(resolveOciArchivePaths(parsed, file), file);
+  if (config.network && config.networks)
+    throw toInvalidInputError(source, [
+      { path: ['network'], at: 'key', message: 'cannot be combined with "networks"; remove one of the two keys' },
+    ]);
+  return config;
+}
+
+/** Lists the names and addresses that appear in suggested commands and in the output of `lab ssh-config`. */
+const listLabNames = ({ name, hosts, guests }: Pick<Lab, 'name' | 'hosts' | 'guests'>) => [
+  name,
+  ...hosts.flatMap((host) => [host.name, host.at ?? '']),
+  ...guests.flatMap((guest) => [guest.name, guest.address]),
+];
+
+const listStateDirectories = ({ directory }: LabConfig): readonly string[] =>
+  directory ? ['state/lab', 'cache/lab'].map((name) => resolve(directory, name)) : [];
+
+/**
+ * Loads lab.yaml in two phases. This function parses the text, and the function it returns builds the lab. In
+ * between, callers can inspect the host, whose state also affects the result.
+ * @param file - the filename to show in messages
+ * @param hypervisorOverride - the value of `--hypervisor`, which overrides lab.yaml
+ * @param excludedDirectories - lab's local state and cache directories, used unless lab.yaml sets `directory`
+ * @returns a function that builds the lab from the discovered state, and throws InvalidInputError if validation
+ *   fails
+ * @throws InvalidInputError listing all YAML syntax errors or, if there are none, all invalid values
+ */
+export function createLabResolver(
+  text: string,
+  file: string,
+  hypervisorOverride?: string,
+  excludedDirectories: readonly string[] = [],
+): (discovered?: DiscoveredLabState) => Lab {
+  const source = parseYamlSource(text, file);
+  const { disabledServices, virtualIps, ...config } = parseConfig(source, file);
+  registerLabSecrets(config, file);
+  const [network, ...otherNetworks] = resolveNetworkSpecs(config);
+  const local = createLocalFileResolver(file, source, [...excludedDirectories, ...listStateDirectories(config)]);
+  return (discovered = {}) => {
+    const { existing = new Map(), name = config.name } = discovered;
+    const drivers = applyDriverDefaults(
+      { ...config, name },
+      hypervisorOverride ?? config.hypervisor ?? discovered.hypervisor,
+      discovered.toolstack,
+    );
+    // The default image is Debian, which has no cman. Only `lab up` needs a replacement (api/preflight/missing-settings.ts).
+    const hasImageSource = source.has(['image', 'install']) || source.has(['image', 'oci']);
+    if (drivers.cluster.stack === 'cman' && !hasImageSource)
+      drivers.image = { ...config.image, install: { by: 'none' } };
+    // `hostAddresses` is filled in below, once the hosts are resolved.
+    const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [], disabledServices, virtualIps };
+    const driverErrors = validateDriverSupport(partialSpec, config.network);
+    // Stop here, or the remaining rules could suggest settings that the drivers reject.
+    if (driverErrors.length > 0) throw toInvalidInputError(source, driverErrors);
+    const hosts = resolveLabHosts(
+      partialSpec,
+      assertDriverDefined(findHypervisorDriver(partialSpec)).host(partialSpec),
+      discovered,
+    );
+    const hostAddresses = hosts.flatMap(({ address }) => address ?? []);
+    const spec = assignGuestIdentities({ ...partialSpec, hostAddresses }, existing);
+    // `hosts` may be incomplete until the sandbox hosts have been counted.
+    const areHostsKnown = discovered.hosts !== undefined || spec.hosts !== undefined;
+    const deviceErrors = listFencingDrivers(spec).flatMap(({ rules }) => rules?.(spec, hosts.length) ?? []);
+    const errors = [...validateLabSpec(spec, areHostsKnown ? hosts : undefined), ...deviceErrors];
+    if (discovered.usersHosts) errors.push(...validateLanOnUserHosts(spec));
+    if (errors.length > 0) throw toInvalidInputError(source, errors);
+    const lab = resolveLabFromSpec(spec, hosts, discovered);
+    registerPublicNames([resolve(file), ...excludedDirectories, ...listLabNames(lab)]);
+    const resolvedLabErrors = [...validateFenceOptions(lab), ...validateMounts(spec, lab)];
+    if (resolvedLabErrors.length > 0) throw toInvalidInputError(source, resolvedLabErrors);
+    const { resources } = spec.cluster;
+    const { clients } = spec;
+    const toAbsolute = (path: string) => resolve(dirname(file), path);
+    return {
+      ...lab,
+      clients: clients && { write: clients.write && toAbsolute(clients.write), read: toAbsolute(clients.read) },
+      guests: lab.guests.map(createGuestSetupResolver(spec, file, source, local)),
+      mounts: resolveMounts(spec, source, local),
+      resources: resources === undefined ? undefined : local.resourceFile(['cluster', 'resources'], resources),
+      source: text,
+      autoTieBreakerPlace: placeIfSet(source, ['cluster', 'auto_tie_breaker']),
+    };
+  };
+}
+
+const placeIfSet = (source: YamlSource, path: readonly string[]) =>
+  source.has(path) ? source.place(path, 'key') : undefined;
+
+/**
+ * Registers the secrets in the `cluster.resources` file, reserves its virtual IPs, and adds the packages that it needs
+ * to `setup.packages`. An unreadable file is ignored, because some commands have only a copy of lab.yaml; `lab up`
+ * reports it later.
+ */
+function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
+  const { setup, cluster } = config;
+  const path = resolve(dirname(file), cluster.resources ?? '');
+  let text: string;
+  try {
+    text = readResourceFile(path);
+  } catch (error) {
+    if (error instanceof InvalidInputError) return config;
+    throw error;
+  }
+  registerCibSecrets(text);
+  if (!text.trimStart().startsWith('<')) registerScriptSecrets(text);
+  const needed = Object.values(clusterDrivers).flatMap(
+    ({ packagesForResources }) => packagesForResources?.(text) ?? [],
+  );
+  const added = needed.filter((name) => !setup.packages.includes(name));
+  const services = Object.values(clusterDrivers)
+    .flatMap(({ unneededServices = {} }) => Object.entries(unneededServices))
+    .filter(([name]) => added.includes(name));
+  return {
+    ...config,
+    setup: { ...setup, packages: [...setup.packages, ...added] },
+    virtualIps: Object.values(clusterDrivers).flatMap(({ listVirtualIps }) => listVirtualIps?.(text) ?? []),
+    disabledServices: services.length > 0 ? Object.fromEntries(services) : undefined,
+  };
+}
+
+/**
+ * Parses lab.yaml and builds the lab without any information about the host.
+ * @throws InvalidInputError
+ */
+export const parseLab = (text: string, file: string): Lab => createLabResolver(text, file)();
+
+/** Parses lab.yaml without reading the files that it references. Returns undefined if it is invalid. */
+export function tryParseLabConfig(text: string): LabConfig | undefined {
+  try {
+    schema ??= buildLabSchema(driverNames);
+    const source = parseYamlSource(migrateStoredLabFile(text), 'lab.yaml');
+    return schema.safeParse(dropLegacyHostClusterKey(source.data)).data;
+  } catch (error) {
+    if (error instanceof InvalidInputError) return undefined;
+    throw error;
+  }
+}
+
+/** Whether containers could run a lab's lab.yaml. Check this before advising them. */
+export function canRunInContainers({ source }: Pick<Lab, 'source'>): boolean {
+  const config = tryParseLabConfig(source);
+  if (!config) return false;
+  const [network, ...otherNetworks] = resolveNetworkSpecs(config);
+  const spec = { ...applyDriverDefaults(config, 'container'), network, otherNetworks, hostAddresses: [] };
+  return validateDriverSupport(spec, config.network).length === 0;
+}
+
+/** Returns the JSON Schema for lab.yaml, which is used by `lab schema` and editors. */
+export const getLabJsonSchema = () => buildLabJsonSchema(driverNames);

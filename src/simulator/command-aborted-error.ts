@@ -1,4 +1,0 @@
-import { LabError } from '../model/errors.ts';
-
-/** Thrown from `midway` to kill a running simulated command. */
-export class CommandAbortedError extends LabError {}
