@@ -22,12 +22,14 @@ const xenHost = {
   message: 'Only a Xen host is called dom0: use lab.firstHost.name or guest.host.',
 };
 
+const projects = ['tsconfig.json', 'src/experiment/report/browser/tsconfig.json', 'test/tsconfig.json'];
+
 export default ts.config(
   { ignores: ['dist', 'coverage', '.tmp', 'node_modules'] },
   js.configs.recommended,
   ts.configs.strictTypeChecked,
   {
-    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
+    languageOptions: { parserOptions: { project: projects, tsconfigRootDir: import.meta.dirname } },
     rules: {
       // Numbers format predictably. Undefined, objects and arrays remain forbidden.
       '@typescript-eslint/restrict-template-expressions': [
