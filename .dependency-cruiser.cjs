@@ -1,33 +1,26 @@
 const foundation = ['src/model', 'src/util'];
-const belowSteps = [...foundation, 'src/formats', 'src/config', 'src/facts', 'src/namespaces'];
-const belowDrivers = [...belowSteps, 'src/steps', 'src/images', 'src/api/diagnosis/checks'];
+const belowSteps = [...foundation, 'src/formats', 'src/config', 'src/facts', 'src/hosts/namespaces'];
+const belowDrivers = [...belowSteps, 'src/steps'];
 
-/** The folders that each layer may import. */
+/** The folders that each layer may import. None of them includes src/places. */
 const layers = {
   'src/model': [],
   'src/util': ['src/model'],
   'src/formats': foundation,
-  'src/namespaces': foundation,
   'src/hosts': foundation,
   'src/engine': foundation,
   'src/config': [...foundation, 'src/formats'],
   'src/facts': [...foundation, 'src/config'],
   'src/steps': belowSteps,
-  'src/images': [...belowSteps, 'src/steps'],
-  'src/api/diagnosis/checks': [...belowSteps, 'src/steps'],
   'src/drivers': belowDrivers,
-  'src/doctor': [...foundation, 'src/formats', 'src/config', 'src/steps', 'src/api/diagnosis/checks', 'src/drivers'],
-  'src/sandbox': [...belowSteps, 'src/steps', 'src/images', 'src/engine', 'src/hosts'],
 };
 layers['src/labs'] = Object.keys(layers);
-// None of the layers so far may import recipes/.
 layers.recipes = [...belowDrivers, 'src/drivers'];
-// A run may also start and stop sandbox hosts.
-layers['recipes/runs'] = [...layers.recipes, 'recipes', 'src/sandbox'];
 // Each top layer may import everything listed before it. Nothing imports src/cli.
-for (const layer of ['src/context', 'src/api', 'src/experiment']) layers[layer] = Object.keys(layers);
-// The simulator is loaded on demand, through `#simulator`. It must not share logic with the drivers that it tests.
-layers['src/simulator'] = [...foundation, 'src/formats', 'src/config', 'src/hosts', 'src/context/places'];
+layers['src/api'] = Object.keys(layers);
+const core = Object.keys(layers);
+layers['src/experiment'] = core;
+layers['src/places'] = core;
 
 /** The folders of src/experiment that each of its folders may import. See docs/architecture.md. */
 const actorBase = ['history', 'programs', 'clusters'];
@@ -48,12 +41,6 @@ const experimentFolders = {
 
 const inside = (layer) => `^${layer}/`;
 
-/** Patterns for the subfolders that are layers in their own right, such as recipes/runs. */
-const nestedLayers = (layer) =>
-  Object.keys(layers)
-    .filter((other) => other.startsWith(`${layer}/`))
-    .map(inside);
-
 /** The places where text leaves lab, and those that cut it on the way, after which a secret is not recognised. */
 const redactingFiles = [
   'cli/(terminal|observer|layout|reporters/terminal-view)',
@@ -71,7 +58,7 @@ module.exports = {
     ...Object.entries(layers).map(([layer, allowed]) => ({
       name: `${layer} imports only lower layers`,
       severity: 'error',
-      from: { path: inside(layer), pathNot: nestedLayers(layer) },
+      from: { path: inside(layer) },
       to: { path: '^(src|recipes)/', pathNot: [alwaysAllowed, ...[layer, ...allowed].map(inside)] },
     })),
     ...Object.entries(experimentFolders).map(([folder, allowed]) => ({
@@ -80,6 +67,28 @@ module.exports = {
       from: { path: inside(`src/experiment/${folder}`) },
       to: { path: inside('src/experiment'), pathNot: inside(`src/experiment/(${[folder, ...allowed].join('|')})`) },
     })),
+    {
+      name: 'a place imports no other place',
+      severity: 'error',
+      from: { path: '^src/places/([^/]+)/' },
+      to: { path: '^src/places/[^/]+/', pathNot: '^src/places/$1/' },
+    },
+    {
+      name: 'only the list of places imports one, and the commands that are about the sandbox',
+      severity: 'error',
+      from: { pathNot: '^src/(places/([^/]+/|index\\.ts)|cli/commands/(sandbox|prune)\\.ts)' },
+      to: { path: '^src/places/[^/]+/' },
+    },
+    {
+      // It is loaded on demand, through `#simulator`.
+      name: 'the simulator shares no logic with the drivers that it tests',
+      severity: 'error',
+      from: { path: inside('src/places/simulator'), pathNot: '/provider\\.ts$' },
+      to: {
+        path: '^(src|recipes)/',
+        pathNot: '^src/(model/|util/|formats/|config/|hosts/|places/simulator/|labs/place\\.ts)',
+      },
+    },
     {
       name: 'every file in experiment is in one of its listed folders',
       severity: 'error',
@@ -159,10 +168,11 @@ module.exports = {
       to: { path: '^src/model/redact\\.ts$' },
     },
     {
+      // A session and a context each refer to the types in place.ts, whose methods take them.
       name: 'no import cycles',
       severity: 'error',
       from: {},
-      to: { circular: true },
+      to: { circular: true, viaOnly: { pathNot: '^src/labs/place\\.ts$' } },
     },
     {
       name: 'no orphaned modules',

@@ -1,8 +1,10 @@
 import { executeDryRun } from '../src/engine/scheduler.ts';
-import { buildUpChapters, openLabContext } from '../src/labs/open.ts';
+import { openLabContext } from '../src/labs/open.ts';
 import type { Argv, FileReader, HostName, HostReader } from '../src/model/host.ts';
 import { quoteArgv } from '../src/util/quote.ts';
+import { buildUpChapters } from '../src/api/up-chapters.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';
+import { places } from '../src/places/index.ts';
 
 /*
  * Records what a no-op run reads on each host, and the simulator's responses.
@@ -67,7 +69,11 @@ function createRecordingReader(host: HostReader): HostReader {
 }
 
 const [file, directory = ''] = process.argv.slice(2);
-const context = await openLabContext({ ...(file === undefined ? {} : { file }), host: `simulated:${directory}` });
+const context = await openLabContext({
+  ...(file === undefined ? {} : { file }),
+  host: `simulated:${directory}`,
+  places,
+});
 const hosts = { ...context.hosts, host: (name: HostName) => createRecordingReader(context.hosts.host(name)) };
 const summary = await executeDryRun({
   ...context,

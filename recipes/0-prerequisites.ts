@@ -1,5 +1,4 @@
 import { getDrivers } from '../src/drivers/index.ts';
-import { canRunInContainers } from '../src/labs/parse-lab.ts';
 import type { Task } from '../src/model/step.ts';
 import { hasNewGuests, type Lab, type LabOnHost } from '../src/config/lab.ts';
 import { filterLabToNodes } from '../src/config/nodes.ts';
@@ -14,6 +13,7 @@ import { listImageCopies, requireImageSources } from './hosts/image-sources.ts';
 import { addHostNetworkSteps } from './hosts/networks.ts';
 import { listHostBlockDevices, requireBlockDevices, requireMemoryAndDiskSpace } from './hosts/capacity.ts';
 import { withLeftoversReported } from './guests/leftovers.ts';
+import { canRunInContainers } from '../src/drivers/driver-selection.ts';
 
 /** Returns the packages that every host needs for this lab. */
 export function listRequiredHostPackages(lab: Lab): readonly PackageSpec[] {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { getGuestByName } from './config/lab.ts';
-import { type LabContext, withLabContext } from './labs/open.ts';
+import { withLabContext } from './labs/open.ts';
 import type { NoticeEvent, Question, ResourceFailedEvent, Session, SessionEvent } from './labs/session.ts';
 import type { DoctorReport } from './api/diagnosis/run-checks.ts';
 import { hypervisorDrivers } from './drivers/index.ts';
@@ -25,6 +25,8 @@ import { provisionLab, type ProvisionOptions } from './api/up.ts';
 import { awaitClusterCondition, type WaitCondition, toWaitArgs } from './api/wait.ts';
 import { redactSecretsInData } from './model/redact.ts';
 import { redactCall, redactCalls } from './redact-calls.ts';
+import type { LabContext } from './labs/context.ts';
+import { places } from './places/index.ts';
 
 /**
  * An event emitted while a call is in progress. A run emits `outline`, then `started`, `progress` and `step` for
@@ -210,6 +212,7 @@ export function createLibrarySession(options: LabOptions): Session {
   const session = {
     ...others,
     ...selection,
+    places,
     onEvent: onEvent && forwardEvent,
     ask: ask && ((question: Question) => ask(redactSecretsInData(question))),
   };

@@ -1,11 +1,11 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { getFileDestination } from '../../src/config/setup.ts';
-import { tryParseLabConfig } from '../../src/labs/parse-lab.ts';
 import { decodeText, file, noticeChange } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
 import { task } from '../../src/steps/task.ts';
 import { joinWithAnd } from '../../src/util/text.ts';
+import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 
 /** Lists what a lab.yaml installs in the given guests and lab never uninstalls, as lines of the form `GUEST ITEM`. */
 function listInstalledItems(source: string | undefined, guests: readonly string[]): readonly string[] {

@@ -1,11 +1,11 @@
 import { isBridgeManaged, type LabOnHost } from '../../src/config/lab.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
-import { canRunInContainers } from '../../src/labs/parse-lab.ts';
 import type { Task } from '../../src/model/step.ts';
 import { ensureHostPackages } from '../0-prerequisites.ts';
 import { requireBlockDevices, requireMemoryAfterRestart } from './capacity.ts';
 import { requireImageSources } from './image-sources.ts';
 import { ensureHostBridge } from './networks.ts';
+import { canRunInContainers } from '../../src/drivers/driver-selection.ts';
 
 /**
  * Lists the checks for things that the host must already provide. The preflight runs them before it suggests stopping

@@ -5,14 +5,13 @@ import { filterAsync } from '../../src/util/async-arrays.ts';
 import { command } from '../../src/model/change.ts';
 import { readIfReachable } from '../../src/model/errors.ts';
 import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
-import { listSandboxHosts, type SandboxPaths } from '../../src/places/sandbox/host/paths.ts';
-import { ensureSandboxStopped } from '../../src/places/sandbox/host/stop.ts';
 import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
 import { chapter, singleStepChapter } from '../../src/steps/chapter.ts';
 import { task } from '../../src/steps/task.ts';
 import { createNodeStepAdder } from '../guests/node-steps.ts';
 import { addReplicaStopSteps } from '../pacemaker/stop-cluster.ts';
 import { getStackRecipes } from '../stack.ts';
+import type { HostName } from '../../src/model/host.ts';
 
 /**
  * Implements `lab down`. The cluster software is stopped on all guests before they shut down, so that none is
@@ -88,17 +87,12 @@ function withPowerOffIfUnclean(lab: Lab, name: string, member: string | undefine
   });
 }
 
-/** Implements `lab down` when no sandbox host is running. */
-export const sandboxAlreadyStoppedChapter = ({ machine }: SandboxPaths): Chapter =>
+/** Implements `lab down` when no host is running. */
+export const hostsAlreadyStoppedChapter = (machine: HostName): Chapter =>
   singleStepChapter(
     'down',
     'Stop the guests',
-    machine.name,
+    machine,
     'off',
     task({ title: 'The sandbox is already stopped' }, async () => []),
   );
-
-/** Implements `lab sandbox down`, which stops the sandbox hosts. */
-export const stopSandboxChapter = chapter('sandbox', 'Stop the sandbox', ({ on }, lab: Lab) => {
-  on(listSandboxHosts(lab)[0].machine.name).step('stop', ensureSandboxStopped(lab));
-});

@@ -3,13 +3,15 @@ import { type Cause, formatFixCommand } from '../drivers/checks/check.ts';
 import { listDoctorChecks, diagnoseFindings, type DoctorReport } from './diagnosis/run-checks.ts';
 import { doctorFixChapter } from './diagnosis/fix.ts';
 import { scopeLabToHost } from '../config/lab.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { withLabContext } from '../labs/open.ts';
 import { collectDoctorFindings, createDoctorReaders } from './diagnosis/diagnose-run.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
 import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
 import { emitNotice, addLabSelectionFlags, type Session } from '../labs/session.ts';
 import { readActiveRun, runChapters, describeActiveRun } from './run-chapters.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
+import type { LabContext } from '../labs/context.ts';
+import { buildUpChapters } from './up-chapters.ts';
 
 /**
  * Checks fencing layer by layer. Without `fix`, this is read-only: it takes no lock and fences no guest.

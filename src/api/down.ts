@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import { stopGuestsChapter, sandboxAlreadyStoppedChapter } from '../../recipes/runs/down.ts';
-import type { LabContext } from '../labs/open.ts';
+import { stopGuestsChapter, hostsAlreadyStoppedChapter } from '../../recipes/runs/down.ts';
 import { withExistingLabContext } from '../labs/existing-lab.ts';
 import {
   createLabNotFoundError,
@@ -16,9 +15,8 @@ import { filterAsync } from '../util/async-arrays.ts';
 import { readIfReachable, LabError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
-import { listSandboxHosts } from '../places/sandbox/host/paths.ts';
-import { readRunningPid } from '../places/sandbox/running-pid.ts';
 import { readActiveFaults } from '../steps/active-faults.ts';
+import type { LabContext } from '../labs/context.ts';
 
 /**
  * Stops the cluster, then the guests.
@@ -32,22 +30,11 @@ export function stopLab(session: Session, options: CommonRunOptions = {}): Promi
       return false;
     }
     await notifyIfNeverProvisioned(context);
-    const stoppedHosts = await readStoppedSandboxHosts(context);
+    const stoppedHosts = await context.place.readStoppedHosts();
     await runChapters(context, await buildStopChapters(context, stoppedHosts), { ...options, command: 'lab down' });
     return true;
   };
   return withExistingLabContext(session, work, { changes: !options.dryRun });
-}
-
-/** Returns the names of stopped sandbox hosts. Checks processes, since an unreachable host may still be running. */
-async function readStoppedSandboxHosts({ lab, hosts, sandbox }: LabContext): Promise<readonly HostName[]> {
-  if (!sandbox) return [];
-  const machine = hosts.host(sandbox.machine.name);
-  const stoppedHosts = await filterAsync(
-    listSandboxHosts(lab),
-    async (sandboxHost) => (await readRunningPid(machine, sandboxHost)) === undefined,
-  );
-  return stoppedHosts.map(({ name }) => name);
 }
 
 /**
@@ -55,8 +42,8 @@ async function readStoppedSandboxHosts({ lab, hosts, sandbox }: LabContext): Pro
  * @throws LabError if some, but not all, of the hosts are stopped
  */
 async function buildStopChapters(context: LabContext, stoppedHosts: readonly HostName[]): Promise<readonly Chapter[]> {
-  const { lab, sandbox } = context;
-  if (!sandbox || stoppedHosts.length === 0) return [await buildStopGuestsChapter(context)];
+  const { lab, place } = context;
+  if (stoppedHosts.length === 0) return [await buildStopGuestsChapter(context)];
   if (stoppedHosts.length < lab.hosts.length) {
     // Pacemaker will not stop until it has fenced the lost guests, which only their host can confirm.
     throw new LabError(
@@ -64,8 +51,8 @@ async function buildStopChapters(context: LabContext, stoppedHosts: readonly Hos
       'to start the host, run: lab up',
     );
   }
-  await notifyIfOwnedByOtherUser(context, sandbox);
-  return [sandboxAlreadyStoppedChapter(sandbox)];
+  await notifyIfOwnedByOtherUser(context);
+  return [hostsAlreadyStoppedChapter(place.machines[0])];
 }
 
 /** Builds the chapter that stops the guests on hosts that are running. */

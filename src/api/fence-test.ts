@@ -1,6 +1,6 @@
 import { chapterIds } from '../model/ids.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { withLabContext } from '../labs/open.ts';
 import { type CommonRunOptions, runChapters } from './run-chapters.ts';
 import { emitNotice, type Session } from '../labs/session.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
@@ -9,6 +9,8 @@ import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { readIfReachable, LabError, RefusedError } from '../model/errors.ts';
 import { formatProblemFix, listErrors, listFencingProblems } from '../drivers/clusters/problems.ts';
+import type { LabContext } from '../labs/context.ts';
+import { buildUpChapters } from './up-chapters.ts';
 
 /**
  * Sends a no-op request from each guest to the fence daemon, even if the test passed before. No guest is fenced.

@@ -5,13 +5,13 @@ import type { Lab } from '../config/lab.ts';
 import { invalidInput, LabError, getErrorMessage, NotReadyError, UnreachableError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import { toPlainText } from '../util/text.ts';
-import { type LabContext, openLabContext } from '../labs/open.ts';
+import { openLabContext } from '../labs/open.ts';
 import { loadLabConfig } from '../labs/lab-file.ts';
 import { explainErrorIfLabAbsent, createLabNotFoundError } from '../labs/lab-not-found.ts';
 import { buildRelayArgv, resetConnection, relayConnection } from './relay.ts';
 import { emitNotice, type Session } from '../labs/session.ts';
-import { assertNotSimulated } from '../labs/simulation.ts';
 import { runToExit } from '../util/run-or-throw.ts';
+import { type LabContext, assertRealGuests } from '../labs/context.ts';
 
 /** A local TCP port that is forwarded into a lab. */
 export interface Forward {
@@ -98,7 +98,7 @@ function parseTarget({ guests, networks }: Lab, target: string): readonly [strin
 
 /** @throws LabError if the host is simulated, Perl is missing, or the lab does not exist */
 async function assertCanRelay(context: LabContext): Promise<void> {
-  assertNotSimulated(context, command, 'has no ports to forward');
+  assertRealGuests(context, command, 'has no ports to forward');
   await onFirstReachableHost(context, async (name) => {
     const { code, stderr } = await runToExit(context.hosts.host(name), ['perl', '-MIO::Socket::INET', '-e', '1']);
     if (code !== 0)

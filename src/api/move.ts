@@ -3,10 +3,11 @@ import { getDrivers } from '../drivers/index.ts';
 import { getGuestByName, getHostByName } from '../config/lab.ts';
 import { followProgramOutput } from '../hosts/follow-output.ts';
 import { LabError } from '../model/errors.ts';
-import { type LabContext, withLabContext } from '../labs/open.ts';
+import { withLabContext } from '../labs/open.ts';
 import { runChapters, type CommonRunOptions } from './run-chapters.ts';
 import type { Session } from '../labs/session.ts';
 import { poll } from '../util/poll.ts';
+import type { LabContext } from '../labs/context.ts';
 
 interface MoveResult {
   /** Whether the guest was already on the target host. */

@@ -1,4 +1,3 @@
-import { dirname } from 'node:path/posix';
 import { hasContainerGuests, listLabImages } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
 import { parseInterruption } from '../engine/apply.ts';
@@ -13,14 +12,12 @@ import type { DryRunFacts, EngineEvent, Progress, StepEvent } from '../model/eve
 import type { Lock } from '../model/host.ts';
 import { type Chapter, type Step, listChapterSteps } from '../model/step.ts';
 import { groupStepFailures } from '../model/failures.ts';
-import { canSandboxUseKvm } from '../steps/kvm-access.ts';
-import type { LabContext } from '../labs/open.ts';
 import { createStallOptions, addRootCauseToEvidence, explainStepFailure } from './diagnosis/diagnose-run.ts';
 import { findBlockingHolder } from '../labs/lab-lock.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
-import { simulateFreshSandbox } from '../places/sandbox/provider.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from '../labs/confirm.ts';
 import { assertNotInterrupted, emitSessionEvent, emitNotice, appendLabSelectionFlags } from '../labs/session.ts';
+import type { LabContext } from '../labs/context.ts';
 
 /** User options that apply to every run. */
 export interface CommonRunOptions {
@@ -76,7 +73,7 @@ function createRunFailedError(
   return error;
 }
 
-function collectDryRunFacts({ lab, sandbox, journal }: LabContext): DryRunFacts {
+function collectDryRunFacts({ lab, place, journal }: LabContext): DryRunFacts {
   const guestDisks = lab.guests.flatMap(({ disk, image, disks }) => [{ ...image, path: disk }, ...disks]);
   const files = hasContainerGuests(lab) ? [] : [...listLabImages(lab), ...lab.disks, ...guestDisks];
   return {
@@ -84,7 +81,7 @@ function collectDryRunFacts({ lab, sandbox, journal }: LabContext): DryRunFacts 
     guests: [...lab.guests, ...lab.leaving.map((guest) => ({ ...guest, memoryMiB: 0 }))],
     disks: lab.disks,
     directory: getHostPaths(lab).state,
-    sandbox: sandbox && { machine: sandbox.machine.name, directory: dirname(sandbox.state) },
+    ...place.dryRunFacts,
     stoppedAt: journal.findLastRun()?.ids ?? [],
   };
 }
@@ -165,11 +162,8 @@ async function buildEngineOptions(
   run: ChapterRunOptions,
   events: RunProgress,
 ) {
-  const { session, lab, hosts, journal, sandbox } = context;
+  const { session, lab, hosts, journal, place } = context;
   const { yes = false, destructionHeading: heading = `${run.command} will destroy` } = run;
-  const machine = run.dryRun && sandbox && hosts.host(sandbox.machine.name);
-  // A log means that the sandbox has run before, so its contents cannot be predicted while it is off.
-  const isNewSandbox = machine && !(await machine.stat(sandbox.consoleLog));
   return {
     lab: lab.name,
     where: formatLabLocation(lab),
@@ -183,8 +177,7 @@ async function buildEngineOptions(
       emitSessionEvent(session, event);
     },
     notify: (message) => emitNotice(session, message),
-    // Lets a dry run plan the changes inside a sandbox that does not exist yet.
-    simulateHost: isNewSandbox ? simulateFreshSandbox(lab, await canSandboxUseKvm(machine)) : undefined,
+    simulateHost: run.dryRun ? await place.simulateNewHosts(lab) : undefined,
     timeoutScale: context.timeoutScale,
     pause: context.pause,
     // For lab's test suite: LAB_INTERRUPT=HOW:N makes a run's Nth change fail.

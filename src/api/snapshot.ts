@@ -16,20 +16,20 @@ import { filterAsync } from '../util/async-arrays.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { readUnfinishedRestore } from '../facts/unfinished-restore.ts';
 import { readUnfinishedSave } from '../facts/unfinished-save.ts';
-import { type Lab, getPrimaryGuest } from '../config/lab.ts';
+import { getPrimaryGuest } from '../config/lab.ts';
 import { getMountCopyReason } from '../config/mounts.ts';
 import { forgetLastSuite } from '../labs/last-suite.ts';
 import { invalidInput, readIfReachable, RefusedError } from '../model/errors.ts';
 import type { Snapshot, SnapshotDriver } from '../model/snapshots.ts';
-import { buildUpChapters, type LabContext } from '../labs/open.ts';
 import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
 import { clearRestoreDue, readOutstandingRestore } from './preflight/outstanding-restore.ts';
-import { getOuterSandboxLab } from '../places/sandbox/provider.ts';
 import { confirmDangerousCommand } from '../labs/confirm.ts';
 import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { assertSnapshotLayoutMatches } from '../steps/snapshot-layout.ts';
 import { appendLabSelectionFlags, emitNotice } from '../labs/session.ts';
 import { assertLabOwnership, type CommonRunOptions, runChapters } from './run-chapters.ts';
+import type { LabContext } from '../labs/context.ts';
+import { buildUpChapters } from './up-chapters.ts';
 
 interface RestoreOptions extends CommonRunOptions {
   /** The command that the user ran, if the restore is only one part of it. */
@@ -38,15 +38,10 @@ interface RestoreOptions extends CommonRunOptions {
 
 const createSnapshotError = (message: string, hint: string) => invalidInput('lab snapshot', message, hint);
 
-/**
- * Returns the lab whose guests a snapshot captures. For Xen in a sandbox, its only guest is the dom0, which
- * contains all the user's guests.
- */
-const getSnapshotTarget = ({ lab, sandbox }: LabContext): Lab => (sandbox ? getOuterSandboxLab(lab) : lab);
-
 /** Whether the lab supports point-in-time snapshots. */
 export const canSnapshot = (context: LabContext): boolean =>
-  context.lab.hosts.length === 1 && getDrivers(getSnapshotTarget(context)).hypervisor.snapshots !== undefined;
+  context.lab.hosts.length === 1 &&
+  getDrivers(context.place.getSnapshotTarget(context.lab)).hypervisor.snapshots !== undefined;
 
 /**
  * Returns the hypervisor's snapshot operations for this lab.
@@ -55,7 +50,7 @@ export const canSnapshot = (context: LabContext): boolean =>
 export function getSnapshotDriver(context: LabContext): SnapshotDriver {
   if (context.lab.hosts.length > 1)
     throw createSnapshotError('snapshots of multi-host labs are not supported', 'use a single-host lab');
-  const lab = getSnapshotTarget(context);
+  const lab = context.place.getSnapshotTarget(context.lab);
   const snapshots = getDrivers(lab).hypervisor.snapshots?.(lab);
   if (snapshots) return snapshots;
   const backUp = 'to back up the lab, run lab down and copy all guest disks and shared disks';
@@ -252,12 +247,12 @@ export async function finishInterruptedSnapshot(context: LabContext, options: Co
 
 /** Returns the name of the snapshot whose save left the guests suspended, if any. */
 export function readInterruptedSave(context: LabContext): Promise<string | undefined> {
-  const lab = getSnapshotTarget(context);
+  const lab = context.place.getSnapshotTarget(context.lab);
   return readIfReachable(() => readUnfinishedSave(context.hosts.host(lab.firstHost.name), lab));
 }
 
 /** Returns the name of the snapshot whose restore was interrupted, if any. */
 export function readInterruptedRestore(context: LabContext): Promise<string | undefined> {
-  const lab = getSnapshotTarget(context);
+  const lab = context.place.getSnapshotTarget(context.lab);
   return readIfReachable(() => readUnfinishedRestore(context.hosts.host(lab.firstHost.name), lab));
 }

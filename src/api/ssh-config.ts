@@ -1,14 +1,13 @@
 import { join } from 'node:path';
 import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
-import type { LabContext } from '../labs/open.ts';
 import { getGuestSshSettings, type SshLoginPaths } from '../drivers/guest-login.ts';
 import { getDrivers } from '../drivers/index.ts';
-import filterLoginOutputScript from '../hosts/filter-login-output.sh';
 import { linkSshDirectory, sshDirectoryPath } from '../labs/registry.ts';
 import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
 import { quoteSshPath } from '../util/quote.ts';
+import type { LabContext } from '../labs/context.ts';
 
 interface SshConfig {
   readonly path: string;
@@ -22,7 +21,7 @@ interface SshConfig {
  * @throws NotReadyError if the lab has no guests yet
  */
 export async function writeSshConfig(context: LabContext): Promise<SshConfig> {
-  const { lab, provider, hosts, unreachableHosts, journal } = context;
+  const { lab, place, hosts, unreachableHosts, journal } = context;
   const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
   const local = hosts.host('local');
   const { loginKey, knownHosts } = getHostPaths(lab);
@@ -41,9 +40,7 @@ export async function writeSshConfig(context: LabContext): Promise<SshConfig> {
   // appear to belong to an unknown user.
   const existing = process.env.LAB_USER === undefined ? undefined : decodeText(await local.readFile(path));
   if (existing !== undefined) return { path, text: existing, guests };
-  const filter = inDirectory('after-login');
-  const text = renderSshConfig(lab, files, await provider.buildProxyCommand(lab, host, local, filter));
-  if (lab.machine?.login) await local.writeFile(filter, Buffer.from(filterLoginOutputScript), 0o600);
+  const text = renderSshConfig(lab, files, await place.buildProxyCommand(host, sshDirectoryPath(journal.path)));
   await local.writeFile(files.key, keyBytes, 0o600);
   await local.writeFile(files.knownHosts, knownHostsBytes, 0o600);
   await local.writeFile(path, Buffer.from(text), 0o600);

@@ -1,10 +1,9 @@
 import { getPrimaryGuest, type Guest, hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import type { LabContext } from '../labs/open.ts';
 import { withExistingLabContext } from '../labs/existing-lab.ts';
 import { listOutOfMemoryGuests } from './diagnosis/diagnose-run.ts';
 import { describeOomKills } from '../drivers/checks/memory.ts';
-import { isLabAbsent, isLabMissing, createLabNotFoundError, notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
+import { isLabMissing, createLabNotFoundError, notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
 import { type OutstandingRestore, readOutstandingRestore } from './preflight/outstanding-restore.ts';
 import { type ActiveRun, readActiveRun } from './run-chapters.ts';
 import { addLabSelectionFlags, emitNotice, type Session } from '../labs/session.ts';
@@ -19,12 +18,10 @@ import { formatLabLocation } from '../labs/host-location.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { decodeText } from '../model/change.ts';
 import { readIfReachable, LabError, NotReadyError, UnreachableError } from '../model/errors.ts';
-import { readSandboxExitReason } from '../places/sandbox/host/exit-reason.ts';
-import { type SandboxHost, listSandboxHosts } from '../places/sandbox/host/paths.ts';
-import { findOtherUserSandboxHint } from '../places/sandbox/running-sandboxes.ts';
 import { readFaultDescriptions } from '../steps/active-faults.ts';
 import { readInterruptedRestore, readInterruptedSave } from './snapshot.ts';
 import { getUserResourceLocations } from '../drivers/clusters/resource-locations.ts';
+import type { LabContext } from '../labs/context.ts';
 
 /** The state of one guest. */
 export interface GuestStatus {
@@ -243,12 +240,9 @@ async function warnIfOtherCreator({ session, lab, hosts, creatorFile }: LabConte
 async function readDownStatus(
   context: LabContext,
 ): Promise<{ readonly dom0: 'absent' | 'down'; readonly elsewhere?: string }> {
-  const { hosts, sandbox } = context;
-  if (await isLabAbsent(context)) return { dom0: 'absent', elsewhere: (await createLabNotFoundError(context)).hint };
-  return {
-    dom0: 'down',
-    elsewhere: sandbox && (await findOtherUserSandboxHint(hosts.host(sandbox.machine.name), sandbox)),
-  };
+  const { place } = context;
+  if (await place.isAbsent()) return { dom0: 'absent', elsewhere: (await createLabNotFoundError(context)).hint };
+  return { dom0: 'down', elsewhere: await place.findOtherOwnerHint() };
 }
 
 /** @throws NotReadyError if the sandbox is not running */
@@ -275,15 +269,10 @@ async function readGuest({ hosts, lab, unreachableHosts }: LabContext, guest: Gu
   }
 }
 
-/** Returns undefined if no sandbox host has exited. */
-async function readHostExitReasons({ lab, hosts, sandbox }: LabContext): Promise<Status['exitReasons']> {
-  if (!sandbox) return undefined;
-  const read = async (sandboxHost: SandboxHost) => {
-    const reason = await readSandboxExitReason(hosts.host(sandbox.machine.name), sandboxHost);
-    return reason === undefined ? [] : [[sandboxHost.name, reason] as const];
-  };
-  const reasons = (await Promise.all(listSandboxHosts(lab).map(read))).flat();
-  return reasons.length > 0 ? Object.fromEntries(reasons) : undefined;
+/** Returns undefined if no host has exited. */
+async function readHostExitReasons({ place }: LabContext): Promise<Status['exitReasons']> {
+  const reasons = await place.readExitReasons();
+  return reasons.size > 0 ? Object.fromEntries(reasons) : undefined;
 }
 
 /** Explains why the guests are running without KVM and how to fix it. */

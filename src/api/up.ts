@@ -1,5 +1,3 @@
-import { existsSync, realpathSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { canGainQuorum, isClusterConfigured } from '../../recipes/guests/cluster-configured.ts';
 import {
   findPrerequisiteChapterIds,
@@ -10,42 +8,29 @@ import {
 import { omitHealthChapter } from '../../recipes/runs/parts.ts';
 import type { Lab } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../labs/open.ts';
+import { withLabContext } from '../labs/open.ts';
 import { assertLabBuildable } from './preflight/build-errors.ts';
 import { assertNoMissingSettings } from './preflight/missing-settings.ts';
-import { isLabAbsent } from '../labs/lab-not-found.ts';
-import { checkMachineAfterPlan } from '../places/sandbox/machine-checks.ts';
-import { pullAndPinOciImages } from '../places/sandbox/oci/pull.ts';
 import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
 import { findOutstandingRestoreError } from './preflight/outstanding-restore.ts';
 import { assertEditsApplicable } from './preflight/applicable-edits.ts';
-import { assertLabOwnership, runChapters, type CommonRunOptions } from './run-chapters.ts';
-import { confirmDirectory } from '../places/sandbox/directory.ts';
-import { emitNotice, appendLabSelectionFlags, type Session } from '../labs/session.ts';
+import { runChapters, type CommonRunOptions } from './run-chapters.ts';
+import { emitNotice, appendLabSelectionFlags, type Session, toQuietSession } from '../labs/session.ts';
 import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { computePlan } from '../engine/plan.ts';
-import { parseSelectedLabFile } from '../labs/lab-file.ts';
-import { localMachineEntry, isSameMachine } from '../places/sandbox/machine-connection.ts';
-import {
-  formatDestroyCommand,
-  type LabRegistryEntry,
-  readLabRegistry,
-  readMachineRegistry,
-  findLabRegistryEntry,
-  labRegistryEntryPath,
-  machineRegistryEntryPath,
-  writeRegistryEntry,
-} from '../labs/registry.ts';
-import { formatLabLocation } from '../labs/host-location.ts';
-import { invalidInput, getErrorMessage, readIfReachable, RefusedError, RunFailedError } from '../model/errors.ts';
+import { readLabRegistry, findLabRegistryEntry } from '../labs/registry.ts';
+import { invalidInput, readIfReachable, RefusedError, RunFailedError } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
-import { buildLogoutWarning } from '../places/sandbox/host/logout.ts';
 import { finishInterruptedSnapshot } from './snapshot.ts';
 import { assertGuestProgramsRunnable } from './preflight/guest-programs.ts';
 import { assertPersistentMountPoints } from '../config/mounts.ts';
+import type { LabContext } from '../labs/context.ts';
+import { buildUpChapters } from './up-chapters.ts';
+import type { Capabilities } from '../labs/place.ts';
+import { chapterIds } from '../model/ids.ts';
 
 export interface ProvisionOptions extends CommonRunOptions {
   /** The IDs of the chapters to run, such as `['4']`. Default: all. */
@@ -64,7 +49,7 @@ export interface ProvisionOptions extends CommonRunOptions {
 export async function provisionLab(
   session: Session,
   { only, without, skipsHealthChapter, ...runOptions }: ProvisionOptions = {},
-): Promise<{ readonly lab: Lab; readonly steps: readonly StepEvent[] }> {
+): Promise<{ readonly lab: Lab; readonly capabilities: Capabilities; readonly steps: readonly StepEvent[] }> {
   if (only && without) throw invalidInput('lab up', 'the "only" and "without" options are mutually exclusive');
   const flags = [
     ...(session.adopt ?? []).flatMap((name) => ['--adopt', name]),
@@ -72,10 +57,10 @@ export async function provisionLab(
   ];
   const command = ['lab up', ...flags].join(' ');
   return withStartedHosts(session, runOptions, async (context, options, edits) => {
-    const { lab } = context;
+    const { lab, place } = context;
     const all = skipsHealthChapter ? omitHealthChapter(buildUpChapters(context)) : buildUpChapters(context);
-    // The real run starts a stopped sandbox whichever chapters are selected, so its dry run shows that too.
-    const ids = only && (await isInStoppedSandbox(context)) ? ['sandbox', ...only] : only;
+    // The real run starts stopped hosts whichever chapters are selected, so its dry run shows that too.
+    const ids = only && (await isOnStoppedHosts(context)) ? [chapterIds.hosts, ...only] : only;
     const chapters = without ? buildPartialClusterChapters(lab, all, without) : selectChaptersById(all, ids);
     const allSteps = only && [...listChapterSteps(edits), ...listStepsWithDependencies(all, chapters)];
     const unmet = only && (await findUnmetDependencies(context, all, chapters, command));
@@ -92,7 +77,8 @@ export async function provisionLab(
       mayRerunSteps: !without,
       mayBeAbsent: true,
     });
-    if (!unmet) return { lab, steps: await reportOutstandingRestore(context, running) };
+    if (!unmet)
+      return { lab, capabilities: place.capabilities, steps: await reportOutstandingRestore(context, running) };
     // The dry run still shows the chapters and their failures, but ends like the real run.
     await running.catch((error: unknown) => {
       if (!(error instanceof RunFailedError)) throw error;
@@ -116,10 +102,9 @@ async function reportOutstandingRestore<T>(context: LabContext, running: Promise
   return result;
 }
 
-/** Whether the lab exists in a stopped sandbox, which a dry run cannot inspect. A real run has started it by now. */
-async function isInStoppedSandbox(context: LabContext): Promise<boolean> {
-  const { lab, hosts, sandbox } = context;
-  if (!sandbox || (await isLabAbsent(context))) return false;
+/** Whether the lab exists on stopped hosts, which a dry run cannot inspect. A real run has started them by now. */
+async function isOnStoppedHosts({ lab, hosts, place }: LabContext): Promise<boolean> {
+  if (!place.capabilities.ownsHosts || (await place.isAbsent())) return false;
   return !(await readIfReachable(() => hosts.host(lab.firstHost.name).stat('/')));
 }
 
@@ -130,7 +115,7 @@ async function isInStoppedSandbox(context: LabContext): Promise<boolean> {
 async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
   const { lab, hosts, session } = context;
   const on = (name: string) => hosts.host(name);
-  if (await isInStoppedSandbox(context)) return;
+  if (await isOnStoppedHosts(context)) return;
   const action = `start the cluster without ${joinWithAnd(absent)}`;
   assertLayoutApplied(context, action);
   const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
@@ -155,7 +140,7 @@ async function findUnmetDependencies(
   selected: readonly Chapter[],
   command: string,
 ) {
-  if (await isInStoppedSandbox(context)) return undefined;
+  if (await isOnStoppedHosts(context)) return undefined;
   const { hosts, journal, session } = context;
   const planned = await computePlan(listStepsWithDependencies(all, selected), { hosts, evidenceStore: journal });
   const outstanding = [...planned].filter(([, { is }]) => is === 'change' || is === 'pending');
@@ -192,7 +177,7 @@ export function withStartedHosts<T>(
   const openOptions = { builds: !options.dryRun, locked: !options.dryRun, yes: options.yes };
   const restoreAndWork = async (context: LabContext, workOptions: CommonRunOptions) => {
     const edits = await assertEditsApplicable(context, workOptions);
-    if (!options.dryRun) await registerLab(context);
+    if (!options.dryRun) await context.place.register(context);
     await finishInterruptedSnapshot(context, workOptions);
     return work(context, workOptions, options.dryRun ? edits : []);
   };
@@ -201,7 +186,7 @@ export function withStartedHosts<T>(
     if (options.dryRun) return checkMachineAfterPlan(context, restoreAndWork(context, options));
     if (!context.isOff) return restoreAndWork(context, options);
     await assertEditsApplicable(context, options);
-    await runChapters(context, selectChaptersById(buildUpChapters(context), ['sandbox']), {
+    await runChapters(context, selectChaptersById(buildUpChapters(context), [chapterIds.hosts]), {
       ...options,
       command: 'lab up',
     });
@@ -217,78 +202,30 @@ export function withStartedHosts<T>(
 export async function prepareProvisioning(opened: LabContext, options: CommonRunOptions): Promise<LabContext> {
   await assertNoMissingSettings(opened);
   assertLabBuildable(opened);
-  await warnAboutLogout(opened);
-  // A real run has already confirmed the directory, when it opened the lab.
-  if (options.dryRun) await confirmDirectory(opened, options);
+  // A real run has already asked, when it opened the lab.
+  if (options.dryRun) await opened.place.approveWrites(options);
   await confirmFilesOutsideProject(opened, options);
   assertGuestProgramsRunnable(opened.lab);
   assertPersistentMountPoints(opened.lab);
   for (const warning of getDrivers(opened.lab).cluster.checkSettings?.(filterLabToNodes(opened.lab)) ?? [])
     emitNotice(opened.session, warning);
-  const context = await pullAndPinOciImages(opened, options);
+  const context = await opened.place.prepare(opened, options);
   // An existing entry holds the last applied lab.yaml, so it is updated only once the preflight has passed.
   const isRegistered = findLabRegistryEntry(context.lab, readLabRegistry(context.session.env)) !== undefined;
-  if (!options.dryRun && !isRegistered) await registerLab(context);
+  if (!options.dryRun && !isRegistered) await context.place.register(context);
   return context;
 }
 
-/** Warns if the sandbox depends on the user's login session. */
-async function warnAboutLogout({ session, hosts, sandbox }: LabContext): Promise<void> {
-  const warning = sandbox && (await buildLogoutWarning(hosts.host(sandbox.machine.name), sandbox.machine));
-  if (warning !== undefined) emitNotice(session, warning);
-}
-
 /**
- * Records the lab's location before anything is created there. Simulated labs are not registered, so that later
- * commands cannot mistake them for the real lab.
- * @throws InvalidInputError if the lab belongs to someone else
+ * Awaits a dry run and then checks the machine, even if the plan has failed steps. A real run makes the same checks
+ * before its first change, so both refuse for the same reasons.
+ * @throws LabError if the machine cannot run the plan
  */
-async function registerLab(context: LabContext): Promise<void> {
-  if (context.isSimulated) return;
-  await assertLabOwnership(context);
-  const { session } = context;
-  const entry = buildRegistryEntry(context);
-  // Reread the registry, because another run may have changed it before this one took the lock.
-  const entries = readLabRegistry(session.env);
-  const previous = findLabRegistryEntry(context.lab, entries);
-  const sameFileEntries = entries.filter(({ file }) => file === entry.file);
-  if (entry.isRenamed) entry.isFirstOfFile = previous ? previous.isFirstOfFile : sameFileEntries.length === 0;
-  if (!previous)
-    for (const other of sameFileEntries)
-      emitNotice(
-        session,
-        `the lab ${other.name} on ${other.where} still exists; to remove it, run: ${formatDestroyCommand(other)}`,
-      );
-  try {
-    await writeRegistryEntry(labRegistryEntryPath(entry, session.env), entry);
-    const machine = { where: entry.where, directory: entry.directory };
-    const isKnown = [localMachineEntry, ...readMachineRegistry(session.env)].some((other) =>
-      isSameMachine(other, machine),
-    );
-    if (entry.isSandbox && !isKnown) await writeRegistryEntry(machineRegistryEntryPath(machine, session.env), machine);
-  } catch (error) {
-    emitNotice(
-      session,
-      `cannot update the lab registry (${getErrorMessage(error)}); you may need to pass --host to later commands`,
-    );
-  }
-}
-
-function buildRegistryEntry({ session, lab, sandbox }: LabContext): LabRegistryEntry {
-  const { chosen } = session;
-  const { file, source, host } = chosen;
-  return {
-    name: lab.name,
-    isRenamed: chosen.name !== undefined || undefined,
-    where: formatLabLocation(lab),
-    host,
-    writtenHost: parseSelectedLabFile({ ...chosen, host: undefined }, { hypervisor: lab.hypervisor })().firstHost.at,
-    hypervisor: lab.hypervisor,
-    toolstack: lab.toolstack,
-    isSandbox: sandbox !== undefined,
-    directory: lab.directory,
-    guests: lab.guests.length,
-    file: file && (existsSync(file) ? realpathSync(file) : resolve(file)),
-    source,
-  };
+export async function checkMachineAfterPlan<T>({ session, lab, place }: LabContext, planning: Promise<T>): Promise<T> {
+  await planning.catch((error: unknown) => {
+    if (!(error instanceof RunFailedError)) throw error;
+  });
+  await place.assertHostsCanStart(toQuietSession(session));
+  await place.assertWithinLimits(lab);
+  return planning;
 }

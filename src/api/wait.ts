@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Guest, getGuestByName } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { type LabContext, withLabContext } from '../labs/open.ts';
+import { withLabContext } from '../labs/open.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
 import {
   addLabSelectionFlags,
@@ -13,15 +13,14 @@ import {
   awaitWithProgress,
 } from '../labs/session.ts';
 import { isClusterManaged } from '../drivers/manual-cluster.ts';
-import type { ClusterView } from '../drivers/clusters/view.ts';
+import { type ClusterView, wasFencedSince } from '../drivers/clusters/view.ts';
 import { listClusterResourceIds, listNodesRunningResource } from '../drivers/clusters/resource-locations.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { invalidInput, LabError, getErrorMessage } from '../model/errors.ts';
 import { pollIgnoringFailures } from '../util/poll.ts';
-import { readRunningPid } from '../places/sandbox/running-pid.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
 import { type ClusterError, describeProblems, formatProblemFixes, listErrors } from '../drivers/clusters/problems.ts';
-import { wasFencedSince } from '../drivers/clusters/view.ts';
+import type { LabContext } from '../labs/context.ts';
 
 /** What to wait for. */
 export interface WaitCondition {
@@ -162,15 +161,11 @@ export async function pollClusterView(
   timeoutMs: number,
   { except = '', untilIdle = false } = {},
 ) {
-  const { session, lab, hosts, sandbox } = context;
+  const { session, lab, hosts, place } = context;
   const { view: readView, isIdle, service } = getDrivers(lab).cluster;
   if (!isClusterManaged(lab) && !service) await assertClusterConfigured(context);
   // Wait anyway, because another run may be about to start the sandbox.
-  if (
-    sandbox &&
-    lab.hosts.length === 1 &&
-    (await readRunningPid(hosts.host(sandbox.machine.name), sandbox)) === undefined
-  )
+  if (lab.hosts.length === 1 && (await place.readStoppedHosts()).length > 0)
     emitNotice(session, 'the sandbox is not running; to start it, run: lab up');
   const nodes = filterLabToNodes(lab).guests.filter(({ name }) => name !== except);
   // A single service view covers all nodes.

@@ -8,11 +8,11 @@ import { killProcessGroup, startProgram } from '../hosts/programs.ts';
 import type { Guest } from '../config/lab.ts';
 import type { Argv, HostName, HostPool } from '../model/host.ts';
 import { localizeCommands } from './localize-commands.ts';
-import type { LabContext } from '../labs/open.ts';
 import { addSignalHandler } from './exit.ts';
 import { readProgressLine } from './progress-line.ts';
 import { sh } from '../model/sh.ts';
 import { printMessage } from './layout.ts';
+import type { LabContext } from '../labs/context.ts';
 
 /**
  * Builds the argv for the words after `--` in `lab ssh molly -- ls`. With no words, it starts a login shell. As

@@ -8,6 +8,7 @@ import { promptForConfirmation, printQuestionDetails } from './prompts.ts';
 import { lendTerminalToSsh, readProgressLine, waitProgressLine } from './progress-line.ts';
 import type { createRunReporter } from './reporters/index.ts';
 import { canOverwriteLines, supportsColour, createColourStream } from './terminal.ts';
+import { places } from '../places/index.ts';
 
 /** A session attached to this process's terminal. */
 export interface TerminalSession extends Session {
@@ -101,6 +102,7 @@ export function createTerminalSession(
   const selection = { file, name, isNameFromEnv, mayBeNew, host, hypervisor, hosts, adopt, cookbook };
   return {
     ...selection,
+    places,
     onEvent: show,
     onWait: waitProgressLine.begin,
     ask: (question) => waitProgressLine.hideDuring(promptForConfirmation(question)),

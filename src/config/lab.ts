@@ -3,12 +3,23 @@ import { invalidInput, LabError, type SourceLocation } from '../model/errors.ts'
 import type { HostName } from '../model/host.ts';
 import { parseSubnet, type Subnet, numberToIpv4 } from './addresses.ts';
 import type { ImageInstallMethod } from './schema/image.ts';
-import type { LabSpec, NetworkSpec } from './schema/index.ts';
+import type { LabSpec, NetworkSpec, LabConfig } from './schema/index.ts';
+import type { YamlSource } from './yaml-source.ts';
 
 export type { ImageInstallMethod };
 
 /** The YAML used when there is no lab.yaml, and the name it has in messages. */
 export const DEFAULT_LAB_SOURCE = ['guests: {molly: {}, frederick: {}}', 'the default lab'] as const;
+
+/** A lab.yaml that matches the schema. */
+export interface ParsedLabFile {
+  readonly text: string;
+  /** The filename to show in messages. */
+  readonly file: string;
+  /** Says which keys are set, and where. */
+  readonly yaml: YamlSource;
+  readonly config: LabConfig;
+}
 
 /** The keys that are copied from lab.yaml unchanged. They are documented in schema/. */
 type PassThroughKey = 'name' | 'directory' | 'hypervisor' | 'toolstack' | 'system' | 'fencing' | 'annotate';
@@ -69,6 +80,8 @@ export interface Lab extends Pick<LabSpec, PassThroughKey> {
   readonly adopt?: readonly string[];
   /** The text of lab.yaml. lab saves it on the host, so that `lab destroy` works without the file. */
   readonly source: string;
+  /** Returns lab.yaml as the user wrote it. */
+  readonly getFile: () => ParsedLabFile;
   /** Where lab.yaml sets `cluster.auto_tie_breaker`, for an error that only `lab up` reports. */
   readonly autoTieBreakerPlace?: SourceLocation;
 }

@@ -98,7 +98,7 @@ export function resolveLabFromSpec(
   spec: LabSpec,
   hosts: Lab['hosts'],
   untrusted: DiscoveredLabState,
-): Omit<Lab, 'source' | 'mounts'> {
+): Omit<Lab, 'source' | 'getFile' | 'mounts'> {
   // Guest locations are reported by the hosts. A compromised host could report `local` to make lab modify the local
   // machine, so ignore any location that is not one of the lab's hosts.
   const places = [...(untrusted.places ?? [])].filter(([, place]) => hosts.some((host) => host.name === place));

@@ -13,6 +13,8 @@ import {
   assertDriverDefined,
   systemDrivers,
 } from './index.ts';
+import type { Lab } from '../config/lab.ts';
+import { resolveNetworkSpecs } from '../config/networks.ts';
 
 /** The names of all drivers, as used in lab.yaml. */
 export const driverNames: DriverNames = {
@@ -164,4 +166,12 @@ export function validateDriverSupport(spec: LabSpec, network: LabConfig['network
     findHypervisorDriver(spec)?.hasContainers ? { ...nodes, storage: 'none' } : nodes,
   );
   return [...stackKeyErrors, ...clusterErrors, ...(assertDriverDefined(systemDrivers[system]).rules?.(spec) ?? [])];
+}
+
+/** Whether containers could run a lab's lab.yaml. Check this before advising them. */
+export function canRunInContainers({ getFile }: Pick<Lab, 'getFile'>): boolean {
+  const { config } = getFile();
+  const [network, ...otherNetworks] = resolveNetworkSpecs(config);
+  const spec = { ...applyDriverDefaults(config, 'container'), network, otherNetworks, hostAddresses: [] };
+  return validateDriverSupport(spec, config.network).length === 0;
 }

@@ -3,12 +3,10 @@ import { getHostPaths } from '../config/paths.ts';
 import { classifyEdits, type ConfigEdit } from '../config/classify-edits.ts';
 import { migrateStoredLabFile } from '../config/renamed-settings.ts';
 import type { DiscoveredLabState } from '../config/resolve-lab.ts';
-import { tryParseLabConfig } from './parse-lab.ts';
 import { parseSelectedLabFile } from './lab-file.ts';
 import { decodeText } from '../model/change.ts';
 import { InvalidInputError, readIfReachable } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
-import { assertDefined } from '../util/assert-defined.ts';
 import type { ResolvedSession } from './session.ts';
 
 /**
@@ -55,7 +53,7 @@ export function resolveAppliedLab(
 
 /** Lists the edits that turn the applied lab into the desired one. */
 export function listLabEdits(applied: Lab, desired: Lab): readonly ConfigEdit[] {
-  const toVersion = (lab: Lab) => ({ lab, config: assertDefined(tryParseLabConfig(lab.source), 'a valid lab.yaml') });
+  const toVersion = (lab: Lab) => ({ lab, config: lab.getFile().config });
   return classifyEdits(toVersion(applied), toVersion(desired));
 }
 

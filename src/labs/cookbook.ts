@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
-import { getLabStateDirectory } from '../places/sandbox/machines.ts';
 import { quoteShellWord } from '../util/quote.ts';
+import { getLabStateDirectory } from './user-directories.ts';
 
 /** Returns the path of the bundled lab.yaml that `--cookbook` selects. */
 export const getCookbookFile = (): string => createRequire(import.meta.url).resolve('#cookbook');

@@ -1,13 +1,10 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { dirname } from 'node:path';
-import { getHostPaths } from '../config/paths.ts';
-import type { Lab } from '../config/lab.ts';
 import { type Change, file, decodeText } from '../model/change.ts';
 import { readIfReachable } from '../model/errors.ts';
 import type { HostName, HostPool } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';
-import type { SandboxPaths } from '../places/sandbox/host/paths.ts';
 
 /**
  * Separates the user from the project directory: `ada@laptop in /home/ada/demo`. Without a lab.yaml, only the user
@@ -18,15 +15,14 @@ const separator = ' in ';
 /** Returns the username. Tests run as root inside the sandbox, so they receive the real name through LAB_USER. */
 export const getUsername = (): string => process.env.LAB_USER ?? userInfo().username;
 
-/** Returns the path of a sandbox's creator file. It is outside the sandbox directory, which other UIDs may own. */
-export const sandboxCreatorFilePath = ({ state }: SandboxPaths): string => `${state}.made-by`;
+/** The creator file's name if it is kept in the lab's state directory. */
+export const localCreatorFileName = 'box.made-by';
 
 /** Extracts the project directory from a creator file. Returns undefined for the default lab. */
 export const parseCreatorDirectory = (text: string): string | undefined => /^\S+ in (.+)/s.exec(text.trimEnd())?.[1];
 
 /**
- * A file on the host that records who created the lab and from which directory, used to detect name collisions. For
- * a sandbox, it is stored on the underlying machine because the sandbox may be off.
+ * A file on the host that records who created the lab and from which directory, used to detect name collisions.
  */
 export class LabCreatorFile {
   /** The host that stores the file. */
@@ -35,9 +31,9 @@ export class LabCreatorFile {
   readonly #currentCreator: string;
 
   /** @param labYaml - the path to lab.yaml, or undefined for the default lab */
-  constructor(lab: Lab, sandbox: SandboxPaths | undefined, labYaml: string | undefined) {
-    this.on = sandbox ? sandbox.machine.name : lab.firstHost.name;
-    this.path = sandbox ? sandboxCreatorFilePath(sandbox) : `${getHostPaths(lab).state}/made-by`;
+  constructor(on: HostName, path: string, labYaml: string | undefined) {
+    this.on = on;
+    this.path = path;
     const user = `${getUsername()}@${hostname()}`;
     this.#currentCreator =
       labYaml !== undefined && existsSync(labYaml) ? `${user}${separator}${dirname(realpathSync(labYaml))}` : user;

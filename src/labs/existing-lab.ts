@@ -1,18 +1,19 @@
 import { existsSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Lab } from '../config/lab.ts';
 import { DEFAULT_LAB_NAME } from '../config/schema/values.ts';
-import { tryParseLabConfig } from './parse-lab.ts';
 import { filterByHost, findNearestLabFile, getStoredLabConfig, type SelectedLab } from './find-lab.ts';
-import { formatLabLocation } from './host-location.ts';
-import { readLabRegistry } from './registry.ts';
+import { formatLabLocation, parseHostLocation } from './host-location.ts';
+import { readLabRegistry, directoryJournalName } from './registry.ts';
 import { InvalidInputError } from '../model/errors.ts';
 import { indentLines } from '../util/text.ts';
 import { readUserText } from '../util/user-files.ts';
-import { type LabContext, type OpenContextOptions, withLabContext } from './open.ts';
-import { listLocalPaths } from '../api/preflight/outside-files.ts';
-import { isExistingSimulatedHost } from '../places/simulator/provider.ts';
+import { withLabContext } from './open.ts';
 import { emitNotice, type Session } from './session.ts';
 import { loadLabFromHost } from './stored-lab.ts';
+import { listLocalPaths } from '../config/local-paths.ts';
+import { tryParseLabConfig } from '../drivers/lab-schema.ts';
+import type { LabContext, OpenContextOptions } from './context.ts';
 
 /*
  * The commands that inspect, stop or delete a lab must work whatever has happened to its project since `lab up`.
@@ -43,8 +44,10 @@ async function findAppliedLabFile(session: Session): Promise<SelectedLab | undef
     .filter(({ name, isRenamed }) => name === (session.name ?? (isRenamed ? name : (writtenName ?? name))))
     .filter(({ directory }) => !config || config.directory === directory);
   if (matching[0]) return matching.length === 1 ? getStoredLabConfig(matching[0]) : undefined;
-  // Simulated labs are not registered.
-  if (file === undefined || !(await isExistingSimulatedHost(session.host))) return undefined;
+  // The registry does not list the labs in a directory, and opening one that has none would create its host.
+  const where = parseHostLocation(session.host, '--host');
+  const hasLab = where.is === 'directory' && existsSync(join(where.directory, directoryJournalName));
+  if (file === undefined || !hasLab) return undefined;
   const copy = await loadLabFromHost(session.name ?? writtenName ?? DEFAULT_LAB_NAME, session);
   return copy && { ...copy, file };
 }

@@ -1,18 +1,17 @@
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { DEFAULT_LAB_SOURCE, type Lab } from '../config/lab.ts';
+import { DEFAULT_LAB_SOURCE, type Lab, type ParsedLabFile } from '../config/lab.ts';
 import { readUserText } from '../util/user-files.ts';
 import { migrateStoredLabFile } from '../config/renamed-settings.ts';
-import { createLabResolver } from './parse-lab.ts';
+import { createLabResolver, parseLabFile } from './parse-lab.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import { invalidInput } from '../model/errors.ts';
-import { getSandboxPaths } from '../places/sandbox/host/paths.ts';
-import { getLocalMachine } from '../places/sandbox/machines.ts';
-import { parseCreatorDirectory, sandboxCreatorFilePath } from './creator-file.ts';
+import { parseCreatorDirectory, localCreatorFileName } from './creator-file.ts';
 import { getFirstHostLocation, type LabRegistryEntry, readLabRegistry } from './registry.ts';
 import { parseHostLocation, formatLabLocation, formatHostLocation } from './host-location.ts';
 import { clusterNameSchema } from '../config/schema/values.ts';
 import { adaptCookbookToHost } from './cookbook.ts';
+import { getLabStateDirectory } from './user-directories.ts';
 
 /** Options that select a lab. The first four default to LAB_FILE, LAB_NAME, LAB_HOST and LAB_HYPERVISOR. */
 export interface LabSelectionOptions {
@@ -45,6 +44,8 @@ export interface SelectedLab {
   readonly file?: string;
   /** The text of lab.yaml. */
   readonly source: string;
+  /** Set if selecting the lab has required parsing `source`. */
+  readonly parsed?: ParsedLabFile;
   /** Whether `source` is the registry's copy, used when the file no longer describes this lab. */
   readonly isCopy?: boolean;
   /** The name override, from this command or from the `lab up` that created the lab. */
@@ -82,9 +83,8 @@ export function findLab(selection: LabSelector, entries = readLabRegistry(select
   if (file !== undefined) return selectByFile(file, selection, entries);
   const chosen = entry ? selectByEntry(entry, selection) : findUnregisteredLab(selection.name, selection, entries);
   if (chosen) return chosen;
-  // The registry does not list simulated labs.
-  const isSimulated = parseHostLocation(selection.host, '--host').is === 'simulated';
-  if (selection.mayBeNew || isSimulated) return selectByFile(findNearestLabFile(), selection, entries);
+  const isUnlisted = parseHostLocation(selection.host, '--host').is === 'directory';
+  if (selection.mayBeNew || isUnlisted) return selectByFile(findNearestLabFile(), selection, entries);
   const names = [...new Set(filterByHost(selection, entries).map(({ name }) => name))].join(', ') || 'none';
   const available = `available labs${selection.host === undefined ? '' : ` on ${selection.host}`}: ${names}`;
   const message = `unknown lab "${selection.name}"; ${available}`;
@@ -120,14 +120,20 @@ export function findLabFileForName(selection: LabSelector, entry: LabRegistryEnt
 export const getLabFilePath = ({ file }: Pick<SelectedLab, 'file'>): string => file ?? labFileName;
 
 /**
- * Parses the selected lab's config.
+ * Returns the selected lab's lab.yaml, parsing it unless that has been done.
  * @throws InvalidInputError
  */
-const parseSelectedLab = (
-  { source, file, name, host, lastHypervisor }: SelectedLab,
-  { hypervisor }: LabSelector,
-): Lab =>
-  createLabResolver(source, file ?? DEFAULT_LAB_SOURCE[1], hypervisor)({ name, at: host, hypervisor: lastHypervisor });
+export const getParsedLabFile = ({ parsed, source, file = DEFAULT_LAB_SOURCE[1] }: SelectedLab): ParsedLabFile =>
+  parsed?.text === source ? parsed : parseLabFile(source, file);
+
+/**
+ * Resolves a candidate far enough to compare its name and location with the registry.
+ * @throws InvalidInputError
+ */
+function resolveCandidate(candidate: SelectedLab, { hypervisor }: LabSelector): Lab {
+  const { name, host, lastHypervisor } = candidate;
+  return createLabResolver(getParsedLabFile(candidate), hypervisor)({ name, at: host, hypervisor: lastHypervisor });
+}
 
 /**
  * Selects the lab defined by a lab.yaml, at the location where `lab up` created it.
@@ -150,7 +156,7 @@ function selectByFile(
     entry.file !== undefined && !existsSync(entry.file) && entry.source === chosen.source;
   const fileEntries = allEntries.filter((entry) => entry.file === realFile || hasMoved(entry));
   if (fileEntries.length === 0 && selection.name === undefined) return chosen;
-  const config = parseSelectedLab(chosen, selection);
+  const config = resolveCandidate(chosen, selection);
   const name = resolveName(
     config,
     selection,
@@ -163,7 +169,8 @@ function selectByFile(
     entries.find(({ where }) => where === formatLabLocation(config)) ??
     getUniqueEntry(entries.filter(hasRememberedHost));
   const otherName = name === config.name ? undefined : name;
-  return { ...chosen, name: otherName, host: selection.host ?? entry?.host, lastHypervisor: entry?.hypervisor };
+  const host = selection.host ?? entry?.host;
+  return { ...chosen, parsed: config.getFile(), name: otherName, host, lastHypervisor: entry?.hypervisor };
 }
 
 /**
@@ -239,9 +246,9 @@ function selectByEntry(entry: LabRegistryEntry, selection: LabSelector): Selecte
   const copy = getStoredLabConfig(entry);
   if (entry.file === undefined || !existsSync(entry.file)) return copy;
   const original = { ...copy, source: readUserText(entry.file, 'lab.yaml'), isCopy: false };
-  const lab = parseSelectedLab(original, selection);
+  const lab = resolveCandidate(original, selection);
   return lab.name === entry.name && formatLabLocation(lab) === entry.where && lab.directory === entry.directory
-    ? original
+    ? { ...original, parsed: lab.getFile() }
     : copy;
 }
 
@@ -251,7 +258,7 @@ function findUnregisteredLab(
   selection: LabSelector,
   entries: readonly LabRegistryEntry[],
 ): SelectedLab | undefined {
-  const creatorPath = sandboxCreatorFilePath(getSandboxPaths(name, getLocalMachine(selection.env)));
+  const creatorPath = join(getLabStateDirectory(name, selection.env), localCreatorFileName);
   const directory = existsSync(creatorPath) ? parseCreatorDirectory(readFileSync(creatorPath, 'utf8')) : undefined;
   const creatorLabFiles = directory === undefined ? [] : [join(directory, labFileName)].filter(existsSync);
   if (!clusterNameSchema.safeParse(name).success) return undefined;

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { createLockLostError } from '../hosts/lock.ts';
-import { type LabContext, withLabContext } from './open.ts';
-import { type ExperimentClaim, listLockTokens, publicKey, toLockKey } from './lab-lock.ts';
+import { withLabContext } from './open.ts';
+import { listLockTokens, publicKey, toLockKey } from './lab-lock.ts';
 import { emitNotice, type Session } from './session.ts';
+import type { ExperimentClaim, LabContext } from './context.ts';
 
 export interface HoldLockOptions extends Omit<ExperimentClaim, 'admits'> {
   /** Approves the `directory` setting without prompting. */

@@ -1,10 +1,10 @@
 import type { DiscoveredLabState } from '../config/resolve-lab.ts';
-import { DEFAULT_LAB_SOURCE, listLabImages, type Lab } from '../config/lab.ts';
+import { listLabImages, type Lab } from '../config/lab.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { createLabResolver } from './parse-lab.ts';
 import { invalidInput } from '../model/errors.ts';
-import { getLocalMachine } from '../places/sandbox/machines.ts';
-import { type LabSelector, type SelectedLab, findLab, type LabSelectionOptions } from './find-lab.ts';
+import { type LabSelector, type SelectedLab, findLab, type LabSelectionOptions, getParsedLabFile } from './find-lab.ts';
+import { resolveCacheHome, resolveStateHome } from './user-directories.ts';
 
 /**
  * Resolves a lab from its lab.yaml and the facts discovered on its hosts so far.
@@ -19,18 +19,18 @@ export type LabResolver = (found?: DiscoveredLabState) => Lab;
 export const loadLabConfig = (selection: LabSelector): Lab => parseSelectedLabFile(findLab(selection), selection)();
 
 /**
- * Parses lab.yaml and returns its resolver, which also validates `--host` and `--adopt`.
+ * Returns the selected lab's resolver, which also validates `--host` and `--adopt`.
  * @throws InvalidInputError
  */
 export function parseSelectedLabFile(chosen: SelectedLab, selection: LabSelectionOptions): LabResolver {
-  const { file = DEFAULT_LAB_SOURCE[1], source, host: at, name, lastHypervisor } = chosen;
+  const { host: at, name, lastHypervisor } = chosen;
   const { hypervisor, adopt = [] } = selection;
   // Worker clusters (`lab test --jobs`) have their own environment variables.
-  const internalDirectories = [getLocalMachine(), getLocalMachine(selection.env)].flatMap(({ state, cache }) => [
-    state,
-    cache,
+  const internalDirectories = [process.env, selection.env ?? process.env].flatMap((env) => [
+    resolveStateHome(env.XDG_STATE_HOME),
+    resolveCacheHome(env.XDG_CACHE_HOME),
   ]);
-  const resolveLab = createLabResolver(source, file, hypervisor, internalDirectories);
+  const resolveLab = createLabResolver(getParsedLabFile(chosen), hypervisor, internalDirectories);
   return (found) => {
     const lab = resolveLab({ ...found, at, name, hypervisor: found?.hypervisor ?? lastHypervisor });
     // `resolveLab` ignores `--host` if lab.yaml defines `hosts`.

@@ -4,11 +4,10 @@ import { setTimeout } from 'node:timers/promises';
 import { createLockHeldError, formatLockOwner, type LockOwner, parseLockOwner } from '../hosts/lock.ts';
 import { getInnerLockPath } from '../hosts/work-lock.ts';
 import { LockHeldError } from '../model/errors.ts';
-import type { HostName, HostPool, Lock } from '../model/host.ts';
+import type { HostName, Lock } from '../model/host.ts';
 import { registerOptionSecrets } from '../model/secrets.ts';
-import type { LookupContext } from './lab-not-found.ts';
-import type { UnreachableHosts } from './place.ts';
 import { assertNotInterrupted, awaitWithProgress, emitNotice, type Session } from './session.ts';
+import type { LabContext, OpenContextOptions, ExperimentClaim } from './context.ts';
 
 /*
  * A run holds the lab's lock while it changes the lab. An experiment, such as `lab check`, consists of many runs and
@@ -22,26 +21,7 @@ export const lockTokenVariable = 'LAB_LOCK_TOKEN';
 /** The key of a recording for an external test runner, whose tests lab does not start and so cannot give a token. */
 export const publicKey = 'anyone';
 
-/** The experiment on whose behalf the lock is acquired. */
-export interface ExperimentClaim {
-  /** Identifies the experiment to other commands: `lab check`. */
-  readonly command: string;
-  /**
-   * - `test-run`: `lab check` or `lab test`.
-   * - `external-test`: a test that another program runs. It waits for the lock, because runners start tests in
-   *   parallel. It then keeps out only these two kinds, since its own commands look like anyone else's.
-   */
-  readonly kind?: 'test-run' | 'external-test';
-  /** The keys of the runs that may still change the lab. */
-  readonly admits: readonly string[];
-}
-
-/** The parts of a context needed to read who holds the lock. */
-interface LockContext extends LookupContext {
-  readonly unreachableHosts: UnreachableHosts;
-  /** The path of the lock file. */
-  readonly lock: string;
-}
+type LockContext = Pick<LabContext, 'session' | 'place' | 'unreachableHosts'>;
 
 /** Lists the tokens of the experiments that a session is part of, outermost first. */
 export function listLockTokens({ heldLock }: Session): readonly string[] {
@@ -56,25 +36,42 @@ export const toLockKey = (token: string): string => hash('sha256', token).slice(
 /** Lists the keys of the experiments that a session is part of, outermost first. */
 export const listLockKeys = (session: Session): readonly string[] => listLockTokens(session).map(toLockKey);
 
+const listLockMachines = ({ place, unreachableHosts }: LockContext) =>
+  place.machines.filter((name) => !unreachableHosts.has(name));
+
+/** Creates `LabContext.takeLock`. */
+export function createLockTaker(context: LockContext, { yes, experiment }: OpenContextOptions): () => Promise<Lock> {
+  let held: Promise<Lock> | undefined;
+  async function acquire(): Promise<Lock> {
+    await context.place.approveWrites({ yes });
+    const acquired = await lockMachines(context, experiment);
+    const release: Lock['release'] = (gone) => {
+      held = undefined;
+      return acquired.release(gone);
+    };
+    return { ...acquired, release };
+  }
+  return () => (held ??= acquire());
+}
+
 /**
- * Acquires the lock on each of the named hosts.
+ * Acquires the lock on each reachable machine.
  * @throws LockHeldError if another run holds it
  * @throws LabError if the session's experiment has lost the lock
  */
-export async function lockHosts(
-  session: Session,
-  { hosts, names, path }: { readonly hosts: HostPool; readonly names: readonly HostName[]; readonly path: string },
-  experiment?: ExperimentClaim,
-): Promise<Lock> {
+async function lockMachines(context: LockContext, experiment?: ExperimentClaim): Promise<Lock> {
+  const { session, place } = context;
   session.heldLock?.lost.throwIfAborted();
   const user = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
   const who = experiment ? `${experiment.command} by ${user}` : user;
   const owner = formatLockOwner({ who, admits: experiment?.admits ?? [] });
   const keys = [...listLockKeys(session), ...(experiment?.kind ? [] : [publicKey])];
   const onWait = (message: string) => emitNotice(session, message);
-  const lockHost = (name: HostName) => hosts.lock(name, path, owner, onWait, keys);
+  const lockHost = (name: HostName) => place.hosts.lock(name, place.lockPath, owner, onWait, keys);
   const waitForHost = (name: HostName) => retryWhileHeld(session, () => lockHost(name));
-  const acquiring = Promise.all(names.map(experiment?.kind === 'external-test' ? waitForHost : lockHost));
+  const acquiring = Promise.all(
+    listLockMachines(context).map(experiment?.kind === 'external-test' ? waitForHost : lockHost),
+  );
   const locks = await awaitWithProgress(session, () => 'acquiring the lab lock', acquiring);
   return {
     onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
@@ -101,10 +98,12 @@ async function retryWhileHeld(session: Session, acquire: () => Promise<Lock>): P
 }
 
 /** Reads who holds the lab's lock, followed by the holders of its inner locks. */
-export async function readLockHolders(context: LockContext, path = context.lock): Promise<readonly LockOwner[]> {
-  const { lab, sandbox, unreachableHosts, hosts } = context;
-  const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
-  const text = await hosts.lockHolder(sandbox ? sandbox.machine.name : host.name, path);
+export async function readLockHolders(
+  context: LockContext,
+  path = context.place.lockPath,
+): Promise<readonly LockOwner[]> {
+  const [machine = context.place.machines[0]] = listLockMachines(context);
+  const text = await context.place.hosts.lockHolder(machine, path);
   if (text === undefined) return [];
   const owner = parseLockOwner(text);
   return [owner, ...(owner.admits.length > 0 ? await readLockHolders(context, getInnerLockPath(path)) : [])];

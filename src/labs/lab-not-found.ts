@@ -1,5 +1,4 @@
-import type { Guest, Lab } from '../config/lab.ts';
-import { getHostPaths } from '../config/paths.ts';
+import type { Guest } from '../config/lab.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { type ListedLab, listLabs } from './list.ts';
 import { readLabRegistry } from './registry.ts';
@@ -13,34 +12,10 @@ import {
   UnreachableError,
   UnsuitableMachineError,
 } from '../model/errors.ts';
-import type { HostPool } from '../model/host.ts';
-import type { SandboxPaths } from '../places/sandbox/host/paths.ts';
-import { formatSudoRerunCommand } from '../places/sandbox/namespaces.ts';
-import {
-  findOtherUserSandboxHint,
-  formatSandboxAccessHint,
-  readRunningSandboxes,
-} from '../places/sandbox/running-sandboxes.ts';
-import { emitNotice, appendLabSelectionFlags, type Session } from './session.ts';
+import { formatSudoRerunCommand, emitNotice, appendLabSelectionFlags } from './session.ts';
+import type { LabContext } from './context.ts';
 
-/** The parts of a context needed to check whether a lab exists. */
-export interface LookupContext {
-  readonly session: Session;
-  readonly lab: Lab;
-  readonly hosts: HostPool;
-  readonly sandbox: SandboxPaths | undefined;
-}
-
-/**
- * Whether the lab's sandbox has neither files nor a running process. Always false on user-provided hosts, where
- * manually created guests also count as a lab.
- */
-export async function isLabAbsent({ hosts, sandbox }: LookupContext): Promise<boolean> {
-  if (!sandbox) return false;
-  const host = hosts.host(sandbox.machine.name);
-  if (await host.stat(sandbox.state)) return false;
-  return !(await readRunningSandboxes(host, sandbox.machine)).some(({ paths }) => paths.state === sandbox.state);
-}
+type LookupContext = Pick<LabContext, 'session' | 'lab' | 'hosts' | 'place'>;
 
 /** The lab does not exist. The hint lists the labs that do. */
 class LabNotFoundError extends NotReadyError {}
@@ -59,7 +34,7 @@ export async function createLabNotFoundError(
     ...(userLabs.length > 0 ? ['existing labs (select one with --name NAME):', ...userLabs.map(formatLab)] : []),
     ...others
       .filter(({ name, owner }) => name === lab.name || owner === 'root')
-      .map((other) => formatSandboxAccessHint(other, other.name === lab.name ? formatSudoRerunCommand() : undefined)),
+      .map((other) => other.formatAccessHint(other.name === lab.name ? formatSudoRerunCommand() : undefined)),
     ...(labs.some(({ simulated }) => simulated) ? ['to see the simulated lab, run: lab status --cookbook'] : []),
     ...(suggestUp ? [`to create ${lab.name}, run: ${appendLabSelectionFlags('lab up', session)}`] : []),
   ];
@@ -87,21 +62,15 @@ export async function explainErrorIfLabAbsent(context: LookupContext, error: unk
     RunFailedError,
     UnsuitableMachineError,
   ].some((kind) => error instanceof kind);
-  if (!(error instanceof LabError) || isSelfExplanatory || !(await isLabAbsent(context))) return error;
+  if (!(error instanceof LabError) || isSelfExplanatory || !(await context.place.isAbsent())) return error;
   if (error instanceof NotReadyError) return createLabNotFoundError(context);
   if (readLabRegistry(context.session.env).length > 0) await notifyIfLabAbsent(context);
   return error;
 }
 
-/** Whether a lab on user-provided hosts has no state there: it has never been provisioned, or has been destroyed. */
-async function isUnprovisioned({ lab, hosts, sandbox }: LookupContext): Promise<boolean> {
-  const hasNoState = async () => !(await hosts.host(lab.firstHost.name).stat(getHostPaths(lab).state));
-  return !sandbox && (await readIfReachable(hasNoState)) === true;
-}
-
 /** Whether there is no trace of the lab. On user-provided hosts, guests that were created by hand count as a lab. */
 export async function isLabMissing(context: LookupContext): Promise<boolean> {
-  if (!(await isUnprovisioned(context))) return isLabAbsent(context);
+  if (!(await context.place.isUnprovisioned())) return context.place.isAbsent();
   const { lab, hosts } = context;
   const { readState } = getDrivers(lab).hypervisor;
   const isMissing = (guest: Guest) => readIfReachable(async () => !(await readState(hosts.host(guest.host), guest)));
@@ -113,13 +82,13 @@ export async function isLabMissing(context: LookupContext): Promise<boolean> {
  * other labs that might have been intended.
  */
 export async function notifyIfNeverProvisioned(context: LookupContext): Promise<void> {
-  if (readLabRegistry(context.session.env).length > 0 && (await isUnprovisioned(context)))
+  if (readLabRegistry(context.session.env).length > 0 && (await context.place.isUnprovisioned()))
     emitNotice(context.session, (await createLabNotFoundError(context, false)).explain(String));
 }
 
 /** @throws LabError if the lab does not exist */
 export async function assertLabExists(context: LookupContext): Promise<void> {
-  if (await isLabAbsent(context)) throw await createLabNotFoundError(context);
+  if (await context.place.isAbsent()) throw await createLabNotFoundError(context);
 }
 
 /**
@@ -128,17 +97,14 @@ export async function assertLabExists(context: LookupContext): Promise<void> {
  * @returns whether the lab is absent
  */
 export async function notifyIfLabAbsent(context: LookupContext): Promise<boolean> {
-  if (!(await isLabAbsent(context))) return false;
+  if (!(await context.place.isAbsent())) return false;
   if (context.session.onEvent)
     emitNotice(context.session, (await createLabNotFoundError(context, false)).explain(String));
   return true;
 }
 
-/** Notifies the user if a sandbox with this lab's name belongs to another user. */
-export async function notifyIfOwnedByOtherUser(
-  { session, hosts }: LookupContext,
-  sandbox: SandboxPaths,
-): Promise<void> {
-  const elsewhere = await findOtherUserSandboxHint(hosts.host(sandbox.machine.name), sandbox);
+/** Notifies the user if a lab with this name belongs to another user. */
+export async function notifyIfOwnedByOtherUser({ session, place }: LookupContext): Promise<void> {
+  const elsewhere = await place.findOtherOwnerHint();
   if (elsewhere !== undefined) emitNotice(session, elsewhere);
 }

@@ -2,44 +2,45 @@ import { dirname, resolve } from 'node:path';
 import { resolveLabHosts, resolveLabFromSpec, type DiscoveredLabState } from '../config/resolve-lab.ts';
 import { assignGuestIdentities } from '../config/existing-guests.ts';
 import { toInvalidInputError, zodIssuesToConfigErrors } from '../config/config-errors.ts';
-import type { Lab } from '../config/lab.ts';
+import type { Lab, ParsedLabFile } from '../config/lab.ts';
 import { createLocalFileResolver, readResourceFile } from '../config/local-files.ts';
 import { validateMounts, resolveMounts } from '../config/mounts.ts';
 import { validateLanOnUserHosts, resolveNetworkSpecs } from '../config/networks.ts';
 import { resolveOciArchivePaths } from '../config/oci.ts';
 import { validateFenceOptions } from '../config/fence-options.ts';
 import { validateNoRemovedSettings, dropLegacyHostClusterKey } from '../config/removed-settings.ts';
-import { findRenamedKeys, migrateStoredLabFile } from '../config/renamed-settings.ts';
+import { findRenamedKeys } from '../config/renamed-settings.ts';
 import { validateLabSpec } from '../config/validate-spec.ts';
-import { buildLabJsonSchema, buildLabSchema, type LabConfig, type LabSpec } from '../config/schema/index.ts';
+import type { LabConfig, LabSpec } from '../config/schema/index.ts';
 import { createGuestSetupResolver } from '../config/setup.ts';
 import { parseYamlSource, type YamlSource } from '../config/yaml-source.ts';
-import { validateDriverSupport, driverNames, applyDriverDefaults } from '../drivers/driver-selection.ts';
+import { validateDriverSupport, applyDriverDefaults } from '../drivers/driver-selection.ts';
 import { clusterDrivers, listFencingDrivers, findHypervisorDriver, assertDriverDefined } from '../drivers/index.ts';
 import { InvalidInputError } from '../model/errors.ts';
 import { registerPublicNames, registerScriptSecrets } from '../model/secrets.ts';
 import { registerCibSecrets } from '../formats/xml.ts';
 import { registerLabSecrets } from '../config/lab-secrets.ts';
-
-/** Cached, because building the schema takes longer than parsing a file with it. */
-let schema: ReturnType<typeof buildLabSchema> | undefined;
+import { getLabSchema } from '../drivers/lab-schema.ts';
 
 type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices' | 'virtualIps'>;
 
-/** Validates lab.yaml against the schema. This phase needs no information about the hosts. */
-function parseConfig(source: YamlSource, file: string): ScannedConfig {
-  const data = dropLegacyHostClusterKey(source.data);
-  const obsoleteKeyErrors = [...validateNoRemovedSettings(data), ...findRenamedKeys(source)];
-  if (obsoleteKeyErrors.length > 0) throw toInvalidInputError(source, obsoleteKeyErrors);
-  schema ??= buildLabSchema(driverNames);
-  const { data: parsed, error } = schema.safeParse(data, { reportInput: true, jitless: true });
-  if (!parsed) throw toInvalidInputError(source, zodIssuesToConfigErrors(error.issues));
-  const config = scanResourceFile(resolveOciArchivePaths(parsed, file), file);
+/**
+ * Parses lab.yaml and validates it against the schema. The result depends on the text alone.
+ * @param file - the filename to show in messages
+ * @throws InvalidInputError listing all YAML syntax errors or, if there are none, all invalid values
+ */
+export function parseLabFile(text: string, file: string): ParsedLabFile {
+  const yaml = parseYamlSource(text, file);
+  const data = dropLegacyHostClusterKey(yaml.data);
+  const obsoleteKeyErrors = [...validateNoRemovedSettings(data), ...findRenamedKeys(yaml)];
+  if (obsoleteKeyErrors.length > 0) throw toInvalidInputError(yaml, obsoleteKeyErrors);
+  const { data: config, error } = getLabSchema().safeParse(data, { reportInput: true, jitless: true });
+  if (!config) throw toInvalidInputError(yaml, zodIssuesToConfigErrors(error.issues));
   if (config.network && config.networks)
-    throw toInvalidInputError(source, [
+    throw toInvalidInputError(yaml, [
       { path: ['network'], at: 'key', message: 'cannot be combined with "networks"; remove one of the two keys' },
     ]);
-  return config;
+  return { text, file, yaml, config };
 }
 
 /** Lists the names and addresses that appear in suggested commands and in the output of `lab ssh-config`. */
@@ -53,23 +54,21 @@ const listStateDirectories = ({ directory }: LabConfig): readonly string[] =>
   directory ? ['state/lab', 'cache/lab'].map((name) => resolve(directory, name)) : [];
 
 /**
- * Loads lab.yaml in two phases. This function parses the text, and the function it returns builds the lab. In
- * between, callers can inspect the host, whose state also affects the result.
- * @param file - the filename to show in messages
+ * Reads the files that a parsed lab.yaml names, and returns a function that builds the lab. In between, callers can
+ * inspect the host, whose state also affects the result.
  * @param hypervisorOverride - the value of `--hypervisor`, which overrides lab.yaml
  * @param excludedDirectories - lab's local state and cache directories, used unless lab.yaml sets `directory`
  * @returns a function that builds the lab from the discovered state, and throws InvalidInputError if validation
  *   fails
- * @throws InvalidInputError listing all YAML syntax errors or, if there are none, all invalid values
  */
 export function createLabResolver(
-  text: string,
-  file: string,
+  parsed: ParsedLabFile,
   hypervisorOverride?: string,
   excludedDirectories: readonly string[] = [],
 ): (discovered?: DiscoveredLabState) => Lab {
-  const source = parseYamlSource(text, file);
-  const { disabledServices, virtualIps, ...config } = parseConfig(source, file);
+  const { text, file, yaml: source } = parsed;
+  const scanned = scanResourceFile(resolveOciArchivePaths(parsed.config, file), file);
+  const { disabledServices, virtualIps, ...config } = scanned;
   registerLabSecrets(config, file);
   const [network, ...otherNetworks] = resolveNetworkSpecs(config);
   const local = createLocalFileResolver(file, source, [...excludedDirectories, ...listStateDirectories(config)]);
@@ -116,6 +115,7 @@ export function createLabResolver(
       mounts: resolveMounts(spec, source, local),
       resources: resources === undefined ? undefined : local.resourceFile(['cluster', 'resources'], resources),
       source: text,
+      getFile: () => parsed,
       autoTieBreakerPlace: placeIfSet(source, ['cluster', 'auto_tie_breaker']),
     };
   };
@@ -160,28 +160,4 @@ function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
  * Parses lab.yaml and builds the lab without any information about the host.
  * @throws InvalidInputError
  */
-export const parseLab = (text: string, file: string): Lab => createLabResolver(text, file)();
-
-/** Parses lab.yaml without reading the files that it references. Returns undefined if it is invalid. */
-export function tryParseLabConfig(text: string): LabConfig | undefined {
-  try {
-    schema ??= buildLabSchema(driverNames);
-    const source = parseYamlSource(migrateStoredLabFile(text), 'lab.yaml');
-    return schema.safeParse(dropLegacyHostClusterKey(source.data)).data;
-  } catch (error) {
-    if (error instanceof InvalidInputError) return undefined;
-    throw error;
-  }
-}
-
-/** Whether containers could run a lab's lab.yaml. Check this before advising them. */
-export function canRunInContainers({ source }: Pick<Lab, 'source'>): boolean {
-  const config = tryParseLabConfig(source);
-  if (!config) return false;
-  const [network, ...otherNetworks] = resolveNetworkSpecs(config);
-  const spec = { ...applyDriverDefaults(config, 'container'), network, otherNetworks, hostAddresses: [] };
-  return validateDriverSupport(spec, config.network).length === 0;
-}
-
-/** Returns the JSON Schema for lab.yaml, which is used by `lab schema` and editors. */
-export const getLabJsonSchema = () => buildLabJsonSchema(driverNames);
+export const parseLab = (text: string, file: string): Lab => createLabResolver(parseLabFile(text, file))();

@@ -5,8 +5,8 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { Lab } from '../config/lab.ts';
 import { createDirectory } from '../util/create-directory.ts';
-import { getLabStateDirectory } from '../places/sandbox/machines.ts';
-import { formatLabLocation } from './host-location.ts';
+import { formatLabLocation, parseHostLocation } from './host-location.ts';
+import { getLabStateDirectory } from './user-directories.ts';
 
 /*
  * The lab registry: local records of where to look for labs and images. It is never authoritative about whether a
@@ -66,6 +66,16 @@ export const labRegistryEntryPath = (
  */
 export const journalPath = (state: string, where: string): string =>
   join(state, `${encodeURIComponent(getFirstHostLocation(where))}.jsonl`);
+
+/** Returns the path of the journal of a lab at its location. */
+export function getLabJournalPath(lab: Pick<Lab, 'name' | 'hosts'>, env: Environment): string {
+  const where = parseHostLocation(lab.hosts[0].at, lab.hosts[0].name);
+  if (where.is === 'directory') return join(where.directory, directoryJournalName);
+  return journalPath(getLabStateDirectory(lab.name, env), formatLabLocation(lab));
+}
+
+/** The journal's name at a `SCHEME:DIR` location. */
+export const directoryJournalName = 'journal.jsonl';
 
 /**
  * Returns the path of the local file that lists approved outside files and the `directory` setting, as one JSON

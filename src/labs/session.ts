@@ -1,9 +1,11 @@
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord, quoteArgv } from '../util/quote.ts';
 import type { LabSelector, SelectedLab } from './find-lab.ts';
-import type { HostAccessOptions } from '../places/sandbox/machine-connection.ts';
 import { InterruptedError } from '../model/errors.ts';
 import type { DryRunFacts, EngineEvent, Progress } from '../model/event.ts';
 import { getCookbookHost } from './cookbook.ts';
+import type { CommandObserver } from '../hosts/shell-host.ts';
+import type { SshPromptHandler } from '../hosts/ssh.ts';
+import type { PlaceEntry } from './place.ts';
 
 /** A yes/no confirmation request. It is raised before the change in question is made. */
 export interface Question {
@@ -59,6 +61,16 @@ export type SessionEvent =
   | ResourceFailedEvent
   // A question that was skipped because it was approved in advance or this is a dry run.
   | { readonly event: 'unasked'; readonly question: Question };
+
+/** The parts of a session needed to connect to hosts. */
+export interface HostAccessOptions extends Pick<LabSelector, 'env'> {
+  /** The places to look in, in order. */
+  readonly places: readonly PlaceEntry[];
+  /** Observes every read and command on a host. */
+  readonly observe?: CommandObserver;
+  /** Lets ssh prompt for a password. By default it never prompts. */
+  readonly terminal?: SshPromptHandler;
+}
 
 /**
  * The lab selection and the callbacks for interacting with the user. Every library function takes a session;
@@ -130,7 +142,7 @@ export const toCliArgs = (values: Readonly<Record<string, string | number | unde
 /** Appends the options that select the session's lab to a command line. */
 export function appendLabSelectionFlags(
   command: string,
-  { file, name, host, hypervisor, hosts, cookbook }: Session,
+  { file, name, host, hypervisor, hosts, cookbook }: LabSelector,
 ): string {
   const options = cookbook
     ? ['--cookbook', ...toCliArgs(host === getCookbookHost() ? {} : { host })]
@@ -139,7 +151,13 @@ export function appendLabSelectionFlags(
 }
 
 /** Adds those options to each lab command in a hint, unless it specifies a host, as in `lab up --host sandbox`. */
-export const addLabSelectionFlags = (hint: string, session: Session): string =>
+export const addLabSelectionFlags = (hint: string, session: LabSelector): string =>
   hint.replace(/\blab (up|down|sandbox down|ssh|fence-test)\b(?! --host)/g, (call) =>
     appendLabSelectionFlags(call, session),
   );
+
+/**
+ * Formats the current lab command line with sudo, for use in hints. src/cli/localize-commands.ts rewrites
+ * `sudo lab` to match how the user invokes lab.
+ */
+export const formatSudoRerunCommand = () => quoteArgv(['sudo', 'lab', ...process.argv.slice(2)]);

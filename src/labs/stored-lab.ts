@@ -5,8 +5,9 @@ import { loadLabConfig } from './lab-file.ts';
 import { readLabRegistry } from './registry.ts';
 import { decodeText } from '../model/change.ts';
 import { InvalidInputError } from '../model/errors.ts';
-import { type LabContext, withLabContext } from './open.ts';
+import { withLabContext } from './open.ts';
 import type { Session } from './session.ts';
+import type { LabContext } from './context.ts';
 
 /** With this config, `lab destroy` only finds files at their default paths. `molly` is a placeholder. */
 const createPlaceholder = (name: string, { host }: Session): SelectedLab => ({
@@ -16,14 +17,14 @@ const createPlaceholder = (name: string, { host }: Session): SelectedLab => ({
 });
 
 /**
- * Loads the copy of lab.yaml on a lab's host. A sandbox's copy is never used, because root in the sandbox could have
- * altered it to make lab delete local files.
+ * Loads the copy of lab.yaml on a lab's host. The copy is never used if lab has created the host, whose root user
+ * could have altered it to make lab delete local files.
  * @returns undefined if there is no usable copy
  * @throws InvalidInputError if the name is invalid
  */
 export function loadLabFromHost(name: string, session: Session): Promise<SelectedLab | undefined> {
-  const readCopy = async ({ lab, hosts, sandbox }: LabContext) => {
-    if (sandbox) return undefined;
+  const readCopy = async ({ lab, hosts, place }: LabContext) => {
+    if (place.capabilities.ownsHosts) return undefined;
     const source = decodeText(await hosts.host(lab.firstHost.name).readFile(getHostPaths(lab).lab));
     if (!source) return undefined;
     try {

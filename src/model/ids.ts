@@ -5,6 +5,8 @@
 
 /** The chapter IDs accepted by `lab up --only`. */
 export const chapterIds = {
+  /** Creates and starts the hosts, in a place that does so. */
+  hosts: 'sandbox',
   prerequisites: '0',
   fencingKey: '1',
   diskImages: '2',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { forwardPort } from '../../src/api/forward.ts';
+import { places } from '../../src/places/index.ts';
 
 /* test/real/containers/dev-loop.test.ts forwards a port of a real lab. */
 
@@ -16,7 +17,7 @@ test.for([
   ['8080', '127.0.0.1:22', 'specify an address in 192.168.77.0/24'],
   ['8080', '192.168.77.255:80', 'specify an address in 192.168.77.0/24'],
 ] as const)('rejects lab forward %s %s', async ([port, target, message]) => {
-  await expect(forwardPort({}, port, target)).rejects.toMatchObject({
+  await expect(forwardPort({ places }, port, target)).rejects.toMatchObject({
     exitCode: 2,
     message: expect.stringContaining(message),
   });

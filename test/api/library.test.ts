@@ -19,6 +19,7 @@ import {
   createTempDirectory,
   snapshotTree,
 } from '../cli/process.ts';
+import { places } from '../../src/places/index.ts';
 
 const openSimulatedLab = (cwd: string, options: LabOptions = {}) =>
   openLab({ host: `simulated:${join(cwd, 'world')}`, ...options });
@@ -122,7 +123,10 @@ describe("a guest's $", () => {
 
   test('runs nothing locally with sync', () => {
     const cwd = createTempDirectory();
-    const output: unknown = createGuestShell({}, 'molly')({ sync: true, nothrow: true })`touch ${join(cwd, 'here')}`;
+    const output: unknown = createGuestShell(
+      { places },
+      'molly',
+    )({ sync: true, nothrow: true })`touch ${join(cwd, 'here')}`;
     expect(output).toMatchObject({
       ok: false,
       message: expect.stringContaining('the "sync" option is not supported') as string,
@@ -137,7 +141,7 @@ describe("a guest's $", () => {
   });
 
   test('exits with 255 and the cause if the guest is unreachable', async () => {
-    const output = await createGuestShell({ file: 'no-such.yaml' }, 'molly')`true`.nothrow();
+    const output = await createGuestShell({ file: 'no-such.yaml', places }, 'molly')`true`.nothrow();
     expect(output.exitCode).toBe(255);
     expect(output.stderr).toMatch(/^lab: no-such\.yaml/);
   });

@@ -5,9 +5,10 @@ import { PassThrough, type Stream } from 'node:stream';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { initLabFile, validateInitAnswers } from '../../src/cli/commands/init.ts';
 import { InvalidInputError, InterruptedError } from '../../src/model/errors.ts';
-import { getLabJsonSchema, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { templates } from '../../src/config/templates.ts';
 import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/initial-lab-yaml.ts';
+import { getLabJsonSchema } from '../../src/drivers/lab-schema.ts';
 
 let file: string;
 

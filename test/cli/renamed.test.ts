@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { migrateStoredLabFile } from '../../src/config/renamed-settings.ts';
 import { runLab } from './in-process.ts';
 import { createTempDirectory } from './process.ts';
-import { tryParseLabConfig } from '../../src/labs/parse-lab.ts';
+import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 
 test.each([
   ['fence-test --split', '--partition'],

@@ -6,9 +6,9 @@ import { parseLab } from '../../src/labs/parse-lab.ts';
 import { renderTestHostsFile } from '../../src/experiment/programs/test-environment.ts';
 import { startProgram } from '../../src/hosts/programs.ts';
 import { removeLocalLabState, journalPath, linkSshDirectory, sshDirectoryPath } from '../../src/labs/registry.ts';
-import { getLabStateDirectory } from '../../src/places/sandbox/machines.ts';
 import { runLab } from './in-process.ts';
 import { createRunningLabCopy, createTempDirectory } from './process.ts';
+import { getLabStateDirectory } from '../../src/labs/user-directories.ts';
 
 test("a test can resolve the guests, the local machine and the user's hostnames", () => {
   const userHostsFile = '127.0.0.1 localhost\n127.0.1.1 vm\n10.0.0.9 registry\n::1 ip6-localhost\n';

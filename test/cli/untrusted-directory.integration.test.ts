@@ -14,6 +14,8 @@ import { DeclinedError } from '../../src/model/errors.ts';
 import { applyDirectoryOverride, getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { commandArguments, createHome, unusedImage } from './home-fixture.ts';
 import { snapshotTree } from './process.ts';
+import { places } from '../../src/places/index.ts';
+import { listSandboxHosts } from '../../src/places/sandbox/host/paths.ts';
 
 /* lab writes to `directory` only after approval, and uses no state or cache there that it did not create. */
 
@@ -32,7 +34,7 @@ function createProject() {
   for (const path of [directory, outside]) mkdirSync(path);
   writeFileSync(file, source);
   writeFileSync(join(directory, 'test.sh'), '#!/bin/sh\n', { mode: 0o755 });
-  const session = { file, env: fixture.env };
+  const session = { file, env: fixture.env, places };
 
   /** Creates a file in `directory`, or a symlink if there is a target. */
   function plant(path: string, target?: string): void {
@@ -42,8 +44,11 @@ function createProject() {
   }
 
   /** Opens the lab and takes its lock, which is the first write of every command that changes a lab. */
-  const lock = (overrides: Session = {}, yes = false) =>
-    withLabContext({ ...session, ...overrides }, async ({ sandbox }) => sandbox?.state, { locked: true, yes });
+  const lock = (overrides: Partial<Session> = {}, yes = false) =>
+    withLabContext({ ...session, ...overrides }, async ({ lab }) => listSandboxHosts(lab)[0].state, {
+      locked: true,
+      yes,
+    });
   const run = (command: string) => fixture.run('demo', command);
   return { ...fixture, home, directory, outside, source, session, plant, lock, run };
 }

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { classifyEdits, describeEdit, type GuestStates } from '../../src/config/classify-edits.ts';
 import { editRules } from '../../src/config/schema/edit-effects.ts';
-import { parseLab, tryParseLabConfig } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { allKeys, findEditRule } from '../reference/keys.ts';
+import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 
 const both = ['molly', 'frederick'];
 const toVersion = (text: string) => ({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLabResolver } from '../../src/labs/parse-lab.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 test("a guest is always placed on one of the lab's hosts, whatever a host reports", () => {
   // Guest locations come from the hosts' Pacemaker configuration. `local` is the machine that runs lab.
@@ -7,9 +7,6 @@ test("a guest is always placed on one of the lab's hosts, whatever a host report
     ['molly', 'local'],
     ['frederick', 'host2'],
   ]);
-  const lab = createLabResolver(
-    'hypervisor: kvm\nguests: {molly: {}, frederick: {}}',
-    'lab.yaml',
-  )({ hosts: 2, places });
+  const lab = createResolver('hypervisor: kvm\nguests: {molly: {}, frederick: {}}', 'lab.yaml')({ hosts: 2, places });
   expect(lab.guests.map(({ host }) => host)).toEqual(['host1', 'host2']);
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidInputError } from '../../src/model/errors.ts';
-import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 /** Returns parseLab's error message, one line per error or hint. */
 function getErrorLines(text: string): string[] {
@@ -519,7 +520,7 @@ it('columns count from 1 after a byte order mark and CRLF', () => {
 
 it('a new guest cannot reuse the address of a guest that is being removed', () => {
   const existing = new Map([['old', { nodeId: 1, address: '10.0.0.2', mac: '00:16:3e:00:cf:fe', cluster: true }]]);
-  const resolveLab = createLabResolver('guests: 5\nnetwork: {subnet: 10.0.0.0/29}', 'lab.yaml');
+  const resolveLab = createResolver('guests: 5\nnetwork: {subnet: 10.0.0.0/29}', 'lab.yaml');
   expect(() => resolveLab({ existing })).toThrow(
     '2:19: network.subnet: not enough free addresses, because some are still assigned',
   );

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { listFilesOutsideProject } from '../../src/api/preflight/outside-files.ts';
-import { createLabResolver } from '../../src/labs/parse-lab.ts';
 import { getTestSnapshotName } from '../../src/experiment/test-runner/resettable-cluster.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 /** Creates a project with the file `code/agent` and lab's state directory `state`. */
 function createProject() {
@@ -16,7 +16,7 @@ function createProject() {
   writeFileSync(join(directory, 'code/agent'), 'one');
   const file = join(directory, 'lab.yaml');
   const resolveLab = (yaml: string, machine = getLocalMachine()) =>
-    createLabResolver(`guests: {molly: {}}\n${yaml}`, file, undefined, [join(directory, 'state')])({ machine });
+    createResolver(`guests: {molly: {}}\n${yaml}`, file, undefined, [join(directory, 'state')])({ machine });
   return { directory, file, resolveLab };
 }
 

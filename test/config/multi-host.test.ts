@@ -4,13 +4,14 @@ import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { findVirtdConfigMismatch } from '../../src/drivers/fencing/fence-virtd/checks.ts';
 import { renderFenceVirtConf } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
-import { createLabResolver, tryParseLabConfig } from '../../src/labs/parse-lab.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
+import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 const userHostsYaml = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu:///system}
 network: {bridge: br0}
 guests: `;
-const createKvmResolver = (text: string) => createLabResolver(text, 'lab.yaml', 'kvm');
+const createKvmResolver = (text: string) => createResolver(text, 'lab.yaml', 'kvm');
 
 test('hosts have their configured names and their discovered addresses', () => {
   const addresses = new Map([
@@ -53,7 +54,7 @@ test.each([
 
 test('several hosts need KVM, and lab assumes KVM until it has read the hosts', () => {
   const text = 'hosts: {a1: local, a2: ssh://a2}\nnetwork: {bridge: br0}\nguests: {a: {}}';
-  const resolveLab = (hypervisor?: string) => createLabResolver(text, 'lab.yaml', hypervisor)();
+  const resolveLab = (hypervisor?: string) => createResolver(text, 'lab.yaml', hypervisor)();
   expect(resolveLab().hypervisor).toBe('kvm');
   expect(() => resolveLab('xen')).toThrow('change the hypervisor from "xen" to "kvm"');
 });
@@ -101,7 +102,7 @@ test('lab destroy removes unshared disks on the reachable hosts', () => {
 });
 
 const resolveOnTwoHosts = (guests: string) =>
-  createLabResolver(`guests: {${guests}}`, 'lab.yaml', 'kvm')({ hosts: 2, machine: getLocalMachine() });
+  createResolver(`guests: {${guests}}`, 'lab.yaml', 'kvm')({ hosts: 2, machine: getLocalMachine() });
 
 test('guests are spread over the hosts, unless lab.yaml names a host', () => {
   const { guests, hosts } = resolveOnTwoHosts('a: {}, b: {}, c: {}, d: {host: host1}');
@@ -113,7 +114,7 @@ test('guests are spread over the hosts, unless lab.yaml names a host', () => {
 });
 
 test('a migrated guest stays on its new host', () => {
-  const resolveLab = createLabResolver('guests: {a: {host: host1}}', 'lab.yaml', 'kvm');
+  const resolveLab = createResolver('guests: {a: {host: host1}}', 'lab.yaml', 'kvm');
   const { guests } = resolveLab({ hosts: 2, machine: getLocalMachine(), places: new Map([['a', 'host2']]) });
   expect(guests[0]?.host).toBe('host2');
 });

@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it, test } from 'vitest';
 import { DEFAULT_LAB_SOURCE, type Lab } from '../../src/config/lab.ts';
 import { getTokenTimeoutMs } from '../../src/config/token-timeout.ts';
-import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 const MiB = 1024 ** 2;
 const GiB = 1024 ** 3;
@@ -41,6 +42,7 @@ const image = {
 } as const;
 
 const LOLCATS: Lab = {
+  getFile: expect.any(Function),
   name: 'lolcats',
   firstHost: dom0,
   hosts: [dom0],
@@ -136,10 +138,10 @@ describe('defaults', () => {
 });
 
 it('with KVM, lab creates the bridge if lab.yaml specifies none, and always in a sandbox', () => {
-  const createResolver = (text: string) =>
-    createLabResolver(`hypervisor: kvm\nguests: {molly: {}}\n${text}`, 'lab.yaml');
-  const resolveWithBridge = createResolver('network: {bridge: br0}');
-  expect(createResolver('')().network).toMatchObject({ bridge: 'lab-c0a84d00', made: { internet: true } });
+  const createKvmResolver = (text: string) =>
+    createResolver(`hypervisor: kvm\nguests: {molly: {}}\n${text}`, 'lab.yaml');
+  const resolveWithBridge = createKvmResolver('network: {bridge: br0}');
+  expect(createKvmResolver('')().network).toMatchObject({ bridge: 'lab-c0a84d00', made: { internet: true } });
   expect(resolveWithBridge().network.made).toBeUndefined();
   expect(resolveWithBridge({ machine: getLocalMachine() }).network).toMatchObject({
     bridge: 'br0',
@@ -155,7 +157,7 @@ describe('guests', () => {
   it("never default to the host's address or the subnet's first, which is usually the router's", () => {
     const text = 'guests: {a: {}, b: {}}\nnetwork: {subnet: 10.0.0.0/28, address: 10.0.0.12}';
     expect(parse(text).guests.map(({ address }) => address)).toEqual(['10.0.0.11', '10.0.0.13']);
-    const resolved = createLabResolver(
+    const resolved = createResolver(
       'guests: {a: {}, b: {}}',
       'lab.yaml',
     )({
@@ -330,7 +332,7 @@ describe('a tie breaker that cannot work', () => {
 });
 
 test('the token timeout is longer on Xen', () => {
-  const resolveLab = createLabResolver('guests: {molly: {}, frederick: {}}', 'lab.yaml');
+  const resolveLab = createResolver('guests: {molly: {}, frederick: {}}', 'lab.yaml');
   const token = (hypervisor: string) => resolveLab({ hypervisor }).cluster.token;
   expect([token('kvm'), token('xen')]).toEqual([5000, 21_000]);
 });
@@ -338,7 +340,7 @@ test('the token timeout is longer on Xen', () => {
 test('corosync waits longer for each guest after the second', () => {
   const token = (count: number) => {
     const guests = Object.fromEntries(Array.from({ length: count }, (_, n) => [`g${n}`, {}]));
-    return getTokenTimeoutMs(createLabResolver(JSON.stringify({ guests }), 'lab.yaml')({ hypervisor: 'kvm' }));
+    return getTokenTimeoutMs(createResolver(JSON.stringify({ guests }), 'lab.yaml')({ hypervisor: 'kvm' }));
   };
   expect([1, 2, 3, 4].map(token)).toEqual([5000, 5000, 7500, 10_000]);
 });

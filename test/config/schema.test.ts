@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { getLabJsonSchema } from '../../src/labs/parse-lab.ts';
+import { getLabJsonSchema } from '../../src/drivers/lab-schema.ts';
 
 interface Node {
   description?: string;

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { canRunInContainers, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { requireSupportedHostCpu } from '../../src/drivers/hypervisors/kvm/index.ts';
 import type { HostReaders } from '../../src/model/step.ts';
+import { canRunInContainers } from '../../src/drivers/driver-selection.ts';
 
 test.each([
   ['guests: 2', true],

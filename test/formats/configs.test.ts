@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { canReloadCorosyncConf } from '../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
 import { renderFenceVirtConf, parseFenceVirtSettings } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
-import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import { parseQdiskLabel } from '../../src/drivers/clusters/cman/quorum-disk.ts';
 import {
@@ -12,6 +12,7 @@ import {
   getSbdTimeouts,
 } from '../../src/drivers/clusters/pacemaker/cluster/quorum-disk.ts';
 import { renderTestCorosyncConf } from '../drivers/clusters/pacemaker/corosync-conf-fixture.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 const nodes = [
   { name: 'frederick', nodeId: 1, address: '192.168.200.11' },
@@ -150,7 +151,7 @@ describe('mkqdisk', () => {
 describe('sbd', () => {
   test('waits as long as corosync does, whose token grows with the number of guests', () => {
     const text = 'guests: {a: , b: , c: , d: }\ncluster: {tieBreaker: quorum-disk, token: 30000}';
-    const emulated = createLabResolver(text, 'lab.yaml')({ hypervisor: 'kvm' });
+    const emulated = createResolver(text, 'lab.yaml')({ hypervisor: 'kvm' });
     expect(JSON.stringify(buildSbdGuestFiles(emulated))).toContain('SBD_WATCHDOG_TIMEOUT=35\\n');
   });
 

@@ -2,11 +2,16 @@ import { expect, test } from 'vitest';
 import { listLabEdits, resolveAppliedLab } from '../../src/labs/applied-lab.ts';
 import type { ResolvedSession } from '../../src/labs/session.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
+import { places } from '../../src/places/index.ts';
 
 const desired = parseLab('hypervisor: xen\nguests: 2', 'lab.yaml');
 
 function findHypervisorEdit(source: string, lastHypervisor?: string) {
-  const session: ResolvedSession = { chosen: { file: 'lab.yaml', source: desired.source, lastHypervisor }, env: {} };
+  const session: ResolvedSession = {
+    chosen: { file: 'lab.yaml', source: desired.source, lastHypervisor },
+    env: {},
+    places,
+  };
   const applied = resolveAppliedLab(session, source, desired, {});
   return listLabEdits(applied ?? desired, desired).find(({ key }) => key === 'hypervisor');
 }

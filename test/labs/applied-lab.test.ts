@@ -2,9 +2,11 @@ import { expect, test } from 'vitest';
 import { resolveAppliedLab, selectExistingLab } from '../../src/labs/applied-lab.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
+import { places } from '../../src/places/index.ts';
 
 const desired = { ...parseLab('{}', 'lab.yaml'), machine: { ...getLocalMachine(), name: 'server' } };
-const resolveCopy = (copy: string) => resolveAppliedLab({ chosen: { source: desired.source } }, copy, desired, {});
+const resolveCopy = (copy: string) =>
+  resolveAppliedLab({ places, chosen: { source: desired.source } }, copy, desired, {});
 
 test.each(['guests: [server]', 'guests: [local]', 'guests: ['])('a hostile or damaged copy is ignored: %s', (copy) => {
   expect(resolveCopy(copy)).toBeUndefined();

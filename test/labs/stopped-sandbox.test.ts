@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { LookupContext } from '../../src/labs/lab-not-found.ts';
+import type { LabContext } from '../../src/labs/context.ts';
 import { explainErrorIfSandboxStopped } from '../../src/places/sandbox/stopped-sandbox.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { CommandLostError, LabError, UnreachableError } from '../../src/model/errors.ts';
@@ -20,7 +20,7 @@ const machines = {
 
 function explain(error: Error, machine: keyof typeof machines) {
   const hosts = { host: () => ({ readFile: async (path: string) => machines[machine](path) }) };
-  return explainErrorIfSandboxStopped({ session: {}, lab, hosts } as unknown as LookupContext, error);
+  return explainErrorIfSandboxStopped({ session: {}, lab, hosts } as unknown as LabContext, error);
 }
 
 const loseCommandOn = (host: string) =>

@@ -1,6 +1,7 @@
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { withLabContext } from '../../src/labs/open.ts';
+import { places } from '../../src/places/index.ts';
 
 /** The path to a lab.yaml, and an environment whose XDG_STATE_HOME holds the lab's state. */
 export interface LabLocation {
@@ -14,7 +15,7 @@ export interface LabLocation {
  * @returns the script's stdout
  */
 export function runScript({ file, env }: LabLocation, where: string, script: string): Promise<string> {
-  return withLabContext({ file, env, host: 'sandbox' }, async ({ lab, hosts }) => {
+  return withLabContext({ file, env, host: 'sandbox', places }, async ({ lab, hosts }) => {
     const name = where === 'host' ? lab.firstHost.name : where;
     const [program, ...args] = await hosts.argv(name, ['sh', '-c', script], false);
     const options = { stdin: 'ignore', reject: false, all: true, stripFinalNewline: false } as const;

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { type BasicChange, describeChange } from '../../src/model/change.ts';
@@ -9,6 +9,7 @@ import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { type SeedOptions, SimulatedHosts, seedSimulatedHost } from '../../src/places/simulator/index.ts';
 import { runTestChapters } from '../simulator/run-chapters.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 /** Returns the lines that identify a change: its command, its path or each part of its description. */
 function listChangeLines(change: BasicChange): readonly string[] {
@@ -50,7 +51,7 @@ export async function createDryRunHost(seed: SeedOptions) {
   async function run(text: string, buildChapters: (lab: Lab) => readonly Chapter[] = buildRecipeChapters) {
     const initialLab = parseLab(text, 'lab.yaml');
     const existing = await readExistingGuests(createHosts(initialLab).host(initialLab.firstHost.name), initialLab);
-    const lab = createLabResolver(text, 'lab.yaml')({ existing });
+    const lab = createResolver(text, 'lab.yaml')({ existing });
     const dry = await runTestChapters(createHosts(lab), buildChapters(lab), { dry: true });
     const real = await runTestChapters(createHosts(lab), buildChapters(lab));
     expect([...dry.failed, ...real.failed]).toEqual([]);

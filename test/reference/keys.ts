@@ -1,6 +1,6 @@
 import { type EditRule, editRules } from '../../src/config/schema/edit-effects.ts';
-import { getLabJsonSchema } from '../../src/labs/parse-lab.ts';
 import { inlineCode, markdownTable } from './markdown.ts';
+import { getLabJsonSchema } from '../../src/drivers/lab-schema.ts';
 
 /** The parts of a JSON Schema that the page shows. */
 interface Schema {

@@ -34,7 +34,7 @@ test("only the listed source files modify the user's machine directly", () => {
       'experiment/random-faults/random-faults',
       // These write only to lab's state directory.
       ...[
-        'api/destroy',
+        'places/simulator/provider',
         'places/sandbox/prune',
         'api/preflight/outside-files',
         'engine/journal',

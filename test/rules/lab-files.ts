@@ -1,8 +1,8 @@
 import { stringify } from 'yaml';
 import { hypervisorDrivers } from '../../src/drivers/index.ts';
-import { createLabResolver } from '../../src/labs/parse-lab.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { allKeys } from '../reference/keys.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 /* A sample lab.yaml for every schema key. */
 
@@ -16,7 +16,7 @@ export type LabConfig = Record<string, unknown>;
 /** Returns the resolved lab or the validation error. */
 export function tryResolveLab(config: LabConfig | string, hypervisor: string, name = file) {
   try {
-    return createLabResolver(typeof config === 'string' ? config : stringify(config), name, hypervisor)({ hosts: 1 });
+    return createResolver(typeof config === 'string' ? config : stringify(config), name, hypervisor)({ hosts: 1 });
   } catch (error) {
     if (error instanceof InvalidInputError) return error;
     throw error;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { getOuterSandboxLab } from '../../src/places/sandbox/provider.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { allHypervisors, file, tryResolveLab, samples, buildLabConfig } from './lab-files.ts';
+import { getOuterSandboxLab } from '../../src/places/sandbox/outer-lab.ts';
 
 /* A lab.yaml error mentions only what the user wrote, never a file, key or name that lab generated. */
 

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
-import { getOuterSandboxLab } from '../../src/places/sandbox/provider.ts';
 import { renderUserConfiguration } from '../../src/drivers/clusters/pacemaker/resource-file/user-configuration.ts';
 import { renderManagedCibConfig } from '../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import { parseDhcpReservations } from '../../src/drivers/hypervisors/libvirt/dhcp.ts';
@@ -13,6 +12,7 @@ import { InvalidInputError } from '../../src/model/errors.ts';
 import type { HostReaders } from '../../src/model/step.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { allHypervisors, tryResolveLab, buildLabConfig } from './lab-files.ts';
+import { getOuterSandboxLab } from '../../src/places/sandbox/outer-lab.ts';
 
 /*
  * lab accepts the names, IDs and addresses that the real software does. Generated ones never collide with the

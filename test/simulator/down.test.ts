@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { stopGuestsChapter } from '../../recipes/runs/down.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
-import type { LabContext } from '../../src/labs/open.ts';
 import { findUnreachableGuests } from '../../src/api/down.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
@@ -11,6 +10,7 @@ import type { Host, HostPool } from '../../src/model/host.ts';
 import * as redHat from './red-hat/world.ts';
 import { runTestChapters } from './run-chapters.ts';
 import { lab as pacemakerLab, createRunningLab, type TestWorld } from './world.ts';
+import type { LabContext } from '../../src/labs/context.ts';
 
 /* `lab down` must work even if it cannot log in to a guest. */
 

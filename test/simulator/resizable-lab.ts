@@ -13,10 +13,11 @@ import type { StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
-import { createLabResolver, parseLab } from '../../src/labs/parse-lab.ts';
+import { parseLab } from '../../src/labs/parse-lab.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runToExit } from '../../src/util/run-or-throw.ts';
+import { createResolver } from '../lab-resolver.ts';
 
 /* An in-process lab on a simulated dom0 whose guest list can change between runs. */
 
@@ -79,7 +80,7 @@ export async function createResizableLab(
     const text = `guests: {${guests.join(', ')}}\n${stackYaml[stack](sharedSize)}`;
     const first = parseLab(text, 'lab.yaml');
     const existing = await readExistingGuests(createHosts(first).host('dom0'), first);
-    return createLabResolver(text, 'lab.yaml')({ existing });
+    return createResolver(text, 'lab.yaml')({ existing });
   };
   let lastLab: Lab | undefined;
   const run = async (names: readonly string[], chapters: (lab: Lab) => readonly Chapter[]): Promise<ResizeResult> => {

@@ -306,7 +306,7 @@ describe('a managed file', () => {
 });
 
 describe('destroy --name', () => {
-  const hostOptions = ({ directory }: TestWorld) => ({ host: `simulated:${directory}` });
+  const hostOptions = ({ places, directory }: TestWorld) => ({ host: `simulated:${directory}` });
 
   test('identifies the lab from the copy of its lab.yaml on dom0', async () => {
     const world = await createKvmWorld();

@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { getPrimaryGuest } from '../../src/config/lab.ts';
-import { resolveGuestImage } from '../../src/places/sandbox/provider.ts';
 import { getGuestImageSpec } from '../../src/drivers/index.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { addImagePackagesCommand } from '../../src/steps/images/debian-image.ts';
@@ -11,6 +10,7 @@ import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
 import { createTempDirectory } from '../cli/process.ts';
 import { createRunningLab, getWorldReaders, type TestWorld } from '../simulator/world.ts';
+import { resolveGuestImage } from '../../src/places/sandbox/chapter.ts';
 
 const preset = '/etc/systemd/system-preset/10-cluster-lab-pcs.preset';
 const presetText = 'disable pcsd.service\ndisable pcsd-ruby.service\n';

@@ -13,9 +13,9 @@ import { type LabError, NotReadyError, RefusedError, UnreachableError } from '..
 import type { Evidence, Step, HostReaders, Task } from '../../model/step.ts';
 import { hasContainerGuests, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { getDrivers } from '../../drivers/index.ts';
-import type { LabContext } from '../../labs/open.ts';
 import type { StallOptions } from '../../engine/stalls.ts';
 import type { HostName } from '../../model/host.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Checks from the host that a guest is running and responsive, before logging in. Does nothing for a host's name.

@@ -5,7 +5,6 @@ import { getGuestDiskHost, type Guest, isDevicePath, type Lab, scopeLabToHost } 
 import { describeEdit, findRequiredAction, type GuestStates } from '../../config/classify-edits.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../../drivers/index.ts';
-import { tryParseLabConfig } from '../../labs/parse-lab.ts';
 import { parseOwnershipMarker } from '../../formats/ownership-marker.ts';
 import { decodeText, noticeChange } from '../../model/change.ts';
 import { readIfReachable, RefusedError, RestartRequiredError } from '../../model/errors.ts';
@@ -17,9 +16,9 @@ import { task } from '../../steps/task.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { listLabEdits } from '../../labs/applied-lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { type CommonRunOptions, runChapters } from '../run-chapters.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Decides whether the edits to lab.yaml can be applied. The dry run and the real run both call this before planning,
@@ -72,7 +71,7 @@ function describeStrandedVirtualIps(applied: Lab, desired: Lab): readonly string
     );
 }
 
-async function readGuestStates({ lab, hosts, sandbox }: LabContext, applied: Lab): Promise<GuestStates> {
+async function readGuestStates({ lab, hosts, place }: LabContext, applied: Lab): Promise<GuestStates> {
   const guests = applied.guests.filter(({ host }) => lab.hosts.some(({ name }) => name === host));
   // `lab up` starts by clearing faults, which boots any guest that one of them has powered off.
   const hasFaults = (await readActiveFaults({ lab, hosts })).length > 0;
@@ -83,8 +82,8 @@ async function readGuestStates({ lab, hosts, sandbox }: LabContext, applied: Lab
     if (applied.existing.includes(guest.name)) return true;
     const diskHost = hosts.host(getGuestDiskHost(lab, guest));
     const hasDisk = await readIfReachable(async () => !isDevicePath(guest.disk) && !!(await diskHost.stat(guest.disk)));
-    // A stopped sandbox cannot be inspected. Assume that it has its guests if it has been built.
-    return hasDisk ?? (sandbox && (await hosts.host(sandbox.machine.name).stat(sandbox.changes)));
+    // A stopped host cannot be inspected. Assume that it has its guests if it has been built.
+    return hasDisk ?? place.hasBuiltHosts();
   };
   const [created, running] = await Promise.all([filterAsync(guests, isCreated), filterAsync(guests, isRunning)]);
   // This file is written once the installation has finished.
@@ -101,11 +100,12 @@ function createRestartError(edits: readonly string[]): RestartRequiredError {
   );
 }
 
-function createRebuildError({ session, lab, sandbox }: LabContext, edits: readonly string[]): RefusedError {
+function createRebuildError({ session, lab, place }: LabContext, edits: readonly string[]): RefusedError {
   // `lab destroy` forgets the options that the lab was created with, so the next `lab up` must repeat them.
   const { host, name } = session.chosen;
-  const hypervisor = sandbox && !tryParseLabConfig(lab.source)?.hypervisor ? lab.hypervisor : session.hypervisor;
-  const hosts = sandbox && lab.hosts.length > 1 ? lab.hosts.length : undefined;
+  const { ownsHosts } = place.capabilities;
+  const hypervisor = ownsHosts && !lab.getFile().config.hypervisor ? lab.hypervisor : session.hypervisor;
+  const hosts = ownsHosts && lab.hosts.length > 1 ? lab.hosts.length : undefined;
   const file = session.name === undefined ? session.file : session.chosen.file;
   const destroy = appendLabSelectionFlags('lab destroy', { ...session, hosts: undefined });
   const up = appendLabSelectionFlags('lab up', { ...session, file, host, name, hypervisor, hosts });

@@ -1,6 +1,5 @@
 import { buildNetworkPatch, type ConfigPatch, formatPatchedYamlLines } from '../../config/config-patch.ts';
 import { isBridgeManaged, type Lab, scopeLabToHost } from '../../config/lab.ts';
-import { parseYamlSource } from '../../config/yaml-source.ts';
 import { describeLanUse } from '../../drivers/checks/bridge.ts';
 import { getDefaultHypervisorName } from '../../drivers/index.ts';
 import { readXenToolstack } from '../../facts/dom0.ts';
@@ -10,8 +9,8 @@ import { formatCookbookCopyCommand } from '../../labs/cookbook.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
 import { InvalidInputError, readIfReachable } from '../../model/errors.ts';
 import { quoteShellWord } from '../../util/quote.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 type SelectedContext = Pick<LabContext, 'lab' | 'session'>;
 
@@ -86,8 +85,8 @@ function formatHint({ lab, session }: SelectedContext, missing: MissingSettings)
 }
 
 /** Whether a real dom0 would install from the cookbook's example URL, which works only in the simulator. */
-async function wouldUseExampleUrl({ session, lab, hosts, isSimulated }: LabContext): Promise<boolean> {
-  if (!session.cookbook || isSimulated) return false;
+async function wouldUseExampleUrl({ session, lab, hosts, place }: LabContext): Promise<boolean> {
+  if (!session.cookbook || !place.capabilities.hasRealGuests) return false;
   const host = hosts.host(lab.firstHost.name);
   const [toolstack, hasImage] = await Promise.all([readXenToolstack(host), hasImageData(host, lab.image.path)]);
   // With another toolstack, the prerequisites chapter has a more useful error.
@@ -105,8 +104,8 @@ async function readLanSubnet({ lab, hosts }: LabContext): Promise<string | undef
 
 /** @throws MissingSettingsError if lab.yaml lacks a setting for this dom0 that has no safe default */
 export async function assertNoMissingSettings(context: LabContext): Promise<void> {
-  const { image, source } = context.lab;
-  const isUnspecified = image.install.by === 'none' && !parseYamlSource(source, 'lab.yaml').has(['image', 'install']);
+  const { image, getFile } = context.lab;
+  const isUnspecified = image.install.by === 'none' && !getFile().yaml.has(['image', 'install']);
   const needsInstallMethod = isUnspecified || (await wouldUseExampleUrl(context));
   // Otherwise, the bridge check proposes the subnet. It can neither ask, nor say how to get a lab.yaml for --cookbook.
   const { asksForSettings, cookbook } = context.session;

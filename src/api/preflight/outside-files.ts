@@ -2,7 +2,6 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { listLabImages, isDevicePath, type Lab } from '../../config/lab.ts';
-import { listOciSources } from '../../config/oci.ts';
 import type { Journal } from '../../engine/journal.ts';
 import { type SelectedLab, getLabFilePath } from '../../labs/find-lab.ts';
 import { approvalsFilePath } from '../../labs/registry.ts';
@@ -11,6 +10,8 @@ import { createDirectory } from '../../util/create-directory.ts';
 import { quoteShellWord } from '../../util/quote.ts';
 import { confirmOrThrow } from '../../labs/confirm.ts';
 import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelectionFlags } from '../../labs/session.ts';
+import { listLocalPaths } from '../../config/local-paths.ts';
+import type { ApprovalOptions } from '../../labs/context.ts';
 
 /*
  * lab.yaml may be untrusted, and a command in a guest can exfiltrate anything the guest can read. Files outside the
@@ -21,16 +22,6 @@ import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelecti
 function getProjectDirectory(chosen: Pick<SelectedLab, 'file'>): string {
   const directory = dirname(getLabFilePath(chosen));
   return resolveSymlinks(directory)[0] ?? directory;
-}
-
-/** Lists the local files that are exposed to the guests. */
-export function listLocalPaths({ guests, resources, mounts }: Lab): readonly string[] {
-  const files = guests.flatMap(({ setup }) =>
-    setup ? [...setup.packageFiles, ...setup.files.map(({ from }) => from)] : [],
-  );
-  const named = [...files, ...mounts.map(({ from }) => from), ...(resources ? [resources] : [])];
-  const archives = listOciSources({ guests }).flatMap(({ archive }) => archive ?? []);
-  return [...named.map(({ path }) => path), ...archives];
 }
 
 /** Lists the images, installation trees and block devices on the host that are exposed to the guests. */
@@ -58,19 +49,12 @@ function resolveSymlinks(path: string): readonly string[] {
 /** Lists the files outside the project that lab.yaml exposes to guests, as local real paths or `PATH on HOST`. */
 export function listFilesOutsideProject(lab: Lab, chosen: Pick<SelectedLab, 'file'>): readonly string[] {
   const locations = lab.hosts.map(({ at, name }) => parseHostLocation(at, name));
-  const onHost = locations.some(({ is }) => is === 'simulated') ? [] : listPathsOnHost(lab);
+  // The paths on a host that lives in a directory are not this machine's.
+  const onHost = locations.some(({ is }) => is === 'directory') ? [] : listPathsOnHost(lab);
   const isRemote = locations.some((where) => getSshLogin(where) !== undefined);
   const localFiles = [...listLocalPaths(lab), ...(isRemote ? [] : onHost)].flatMap(resolveSymlinks);
   const outside = localFiles.filter((path) => relative(getProjectDirectory(chosen), path).split(sep)[0] === '..');
   return [...new Set([...outside, ...(isRemote ? onHost.map((path) => `${path} on ${formatLabLocation(lab)}`) : [])])];
-}
-
-/** How to handle a request for approval. */
-export interface ApprovalOptions {
-  /** Approves without prompting. */
-  readonly yes?: boolean;
-  /** Reports the request without prompting or recording anything. */
-  readonly dryRun?: boolean;
 }
 
 const formatApproval = ({ chosen }: ResolvedSession, subject: string) =>

@@ -2,10 +2,10 @@ import { getHostPaths } from '../../config/paths.ts';
 import { decodeText } from '../../model/change.ts';
 import { readIfReachable, RefusedError } from '../../model/errors.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { listLockKeys, readLockHolders } from '../../labs/lab-lock.ts';
-import { getOuterSandboxLab } from '../../places/sandbox/provider.ts';
-import { appendLabSelectionFlags, type Session } from '../../labs/session.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
+import type { LabSelector } from '../../labs/find-lab.ts';
 
 /*
  * An experiment that saves the user's state in a snapshot records on the host that it owes a restore. If the record
@@ -24,8 +24,8 @@ export interface OutstandingRestore {
 export class OutstandingRestoreError extends RefusedError {}
 
 /** The record is kept next to the snapshots, on a host that they do not cover. */
-function locateRecord({ lab, sandbox, hosts }: LabContext) {
-  const target = sandbox ? getOuterSandboxLab(lab) : lab;
+function locateRecord({ lab, place, hosts }: LabContext) {
+  const target = place.getSnapshotTarget(lab);
   const { state, snapshots } = getHostPaths(target);
   return { host: hosts.host(target.firstHost.name), path: `${state}/restore-due`, snapshots };
 }
@@ -60,7 +60,7 @@ export async function readOutstandingRestore(context: LabContext): Promise<Outst
 }
 
 /** Describes an outstanding restore, and both ways to settle it. */
-export function describeOutstandingRestore({ snapshot, command }: OutstandingRestore, session: Session) {
+export function describeOutstandingRestore({ snapshot, command }: OutstandingRestore, session: LabSelector) {
   const format = (verb: string) => appendLabSelectionFlags(`lab snapshot ${verb} ${snapshot}`, session);
   return {
     message: `a restore is outstanding: ${command} ended without undoing its changes to the guests`,

@@ -2,8 +2,8 @@ import { getLabLayout, listLayoutEdits } from '../../config/layout.ts';
 import { RefusedError } from '../../model/errors.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import { listLabEdits } from '../../labs/applied-lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Checks that the host has the guests, addresses and fencing that lab.yaml describes. Commands that start guests

@@ -5,7 +5,7 @@ import { withLabContext } from '../../labs/open.ts';
 import { runWithInheritedStdio } from '../remote-shell.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../labs/simulation.ts';
+import { assertRealGuests } from '../../labs/context.ts';
 
 export const command = createLabCliCommand()
   .argument('<guest>')
@@ -13,7 +13,7 @@ export const command = createLabCliCommand()
     withLabContext(createTerminalSession(options), async (context) => {
       const { lab, hosts } = context;
       const guest = getGuestByName(lab, name);
-      assertNotSimulated(context, 'lab console', 'has no guest consoles');
+      assertRealGuests(context, 'lab console', 'has no guest consoles');
       if (!process.stdin.isTTY) {
         // Debian's Xen does not log consoles by default.
         const log = `${lab.firstHost.consoles}/guest-${name}.log`;

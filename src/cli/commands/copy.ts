@@ -7,7 +7,7 @@ import { warnIfGuestUnresponsive } from '../remote-shell.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { readProgressLine } from '../progress-line.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../labs/simulation.ts';
+import { assertRealGuests } from '../../labs/context.ts';
 
 export const command = createLabCliCommand(`
 Copies files and directories recursively, preserving modes, timestamps, links and sparse files.
@@ -22,7 +22,7 @@ Examples:
     const session = createTerminalSession(options);
     return withLabContext(session, async (context) => {
       const endpoints = parseCopyLocations(context.lab, words);
-      assertNotSimulated(context, 'lab copy', 'cannot transfer files');
+      assertRealGuests(context, 'lab copy', 'cannot transfer files');
       const sources = endpoints.slice(0, -1);
       const target = assertDefined(endpoints.at(-1), 'the target');
       // With multiple sources, the target must be a directory.

@@ -1,8 +1,7 @@
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
-import { listSharedConnectionNames } from '../../places/user-hosts/provider.ts';
 import { closeSshConnection } from '../../hosts/ssh.ts';
-import { formatLabLocation } from '../../labs/host-location.ts';
+import { listSharedConnectionNames, formatLabLocation } from '../../labs/host-location.ts';
 
 export const command = createLabCliCommand().action(async (options: CommonCliOptions) => {
   const lab = loadLabConfig(options);

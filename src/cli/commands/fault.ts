@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { endFaults } from '../../experiment/faults/end.ts';
 import { injectFault } from '../../experiment/faults/inject.ts';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { faultsByName } from '../../experiment/faults/all.ts';
 import type { Fault } from '../../experiment/faults/fault.ts';
 import { readFaultDescriptions } from '../../steps/active-faults.ts';
@@ -9,6 +9,7 @@ import { createLabCliCommand, addLabSubcommand, parseDurationMs } from '../optio
 import { createTerminalSession } from '../session.ts';
 import { wrapToTerminal } from '../layout.ts';
 import { randomFaultSubcommand, replayFaultSubcommand } from './fault-random.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 export const command = createLabCliCommand(`
 With no arguments, lists the available and active faults.

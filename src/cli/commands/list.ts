@@ -3,12 +3,10 @@ import { homedir } from 'node:os';
 import { Command } from 'commander';
 import { type ListedLab, listLabs } from '../../labs/list.ts';
 import { findDefaultToolstackDriver } from '../../drivers/index.ts';
-import { pluralize, formatBytes } from '../../util/text.ts';
-import { formatSandboxAccessHint } from '../../places/sandbox/running-sandboxes.ts';
+import { pluralize, formatBytes, formatTable } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, type CommonCliOptions, createServerOption, type ServerOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { formatTable } from '../../util/text.ts';
 import { printMessage } from '../layout.ts';
 
 export const command = new Command()
@@ -30,7 +28,7 @@ Examples:
     for (const line of lines) process.stdout.write(`${line}\n`);
     const notes = [
       ...new Set(labs.flatMap(({ why }) => why ?? [])),
-      ...others.map((sandbox) => localizeCommands(formatSandboxAccessHint(sandbox))),
+      ...others.map(({ formatAccessHint }) => localizeCommands(formatAccessHint())),
     ];
     for (const note of notes) printMessage(note);
   });

@@ -1,6 +1,5 @@
 import { Option } from 'commander';
 import { getGuestByName } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { withExistingLabContext } from '../../labs/existing-lab.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { emitNotice } from '../../labs/session.ts';
@@ -17,7 +16,7 @@ import { createStdoutClosedSignal } from '../exit.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { readProgressLine } from '../progress-line.ts';
 import { createTerminalSession } from '../session.ts';
-import { assertNotSimulated } from '../../labs/simulation.ts';
+import { type LabContext, assertRealGuests } from '../../labs/context.ts';
 
 interface Options extends CommonCliOptions {
   readonly follow?: boolean;
@@ -41,7 +40,7 @@ Examples:
     withExistingLabContext(createTerminalSession(options), async (context) => {
       const all = listHostAndGuestNames(context);
       if (name !== undefined && !all.includes(name)) getGuestByName(context.lab, name);
-      assertNotSimulated(context, 'lab logs', 'has no logs');
+      assertRealGuests(context, 'lab logs', 'has no logs');
       await assertLabExists(context);
       const names = name === undefined ? all : [name];
       if (options.output === undefined) return printLogs(context, names, options);

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { getLabJsonSchema } from '../../labs/parse-lab.ts';
+import { getLabJsonSchema } from '../../drivers/lab-schema.ts';
 
 /** Prints the JSON Schema for lab.yaml, which editors use for completion and validation. */
 export const command = new Command().action(() => {

@@ -4,7 +4,6 @@ import type { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
 import { invalidInput } from '../../model/errors.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { withExistingLabContext } from '../../labs/existing-lab.ts';
 import {
   buildShellArgv,
@@ -17,6 +16,7 @@ import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { createStdoutClosedSignal } from '../exit.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 interface Options extends CommonCliOptions {
   readonly all?: boolean;
@@ -41,14 +41,15 @@ export const command = addTtyOptions(createLabCliCommand(examples))
         : invalidInput('lab ssh', 'specify a guest name or --all');
     const connect = async (context: LabContext) => {
       const guests = options.all ? context.lab.guests : [getGuestByName(context.lab, first)];
-      if (context.isSimulated && !options.all && words.length === 0)
+      const { hasRealGuests } = context.place.capabilities;
+      if (!hasRealGuests && !options.all && words.length === 0)
         throw invalidInput(
           'lab ssh',
           `${first} is simulated and has no shell`,
           `to run a single command, use: ${appendLabSelectionFlags(`lab ssh ${first}`, options)} -- cat /etc/hosts`,
         );
       // A simulated guest has no terminal.
-      const tty = options.tty ?? (context.isSimulated ? false : undefined);
+      const tty = options.tty ?? (hasRealGuests ? undefined : false);
       // With --all there is no guest argument, so `first` is the first word of the command.
       const exitCode = options.all
         ? runOnAllGuests(context, [first, ...words])

@@ -2,7 +2,6 @@ import { Option } from 'commander';
 import { chapterIds } from '../../model/ids.ts';
 import { appendLabSelectionFlags, emitNotice } from '../../labs/session.ts';
 import { provisionLab, type ProvisionOptions } from '../../api/up.ts';
-import { parseHostLocation } from '../../labs/host-location.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
@@ -18,6 +17,7 @@ import {
 import { createTerminalSession } from '../session.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { MissingSettingsError } from '../../api/preflight/missing-settings.ts';
+import type { Capabilities } from '../../labs/place.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {
   readonly detailedExitcode?: boolean;
@@ -101,8 +101,8 @@ async function runUp(options: Options, asksForSettings = false): Promise<void> {
   const isSimulation = options.cookbook && options.host?.startsWith('simulated:');
   if (isSimulation) emitNotice(session, 'the host is simulated; no real guests will run');
   const running = provisionLab(session, options);
-  const { lab, steps } = await (dryRun ? running : saveLogsOnStartFailure(session, running));
-  if (!dryRun && !isJson && !only && !brief) printNextCommands(lab, options);
+  const { lab, capabilities, steps } = await (dryRun ? running : saveLogsOnStartFailure(session, running));
+  if (!dryRun && !isJson && !only && !brief) printNextCommands(lab, capabilities, options);
   if (isSimulation) emitNotice(session, 'the host was simulated; to use a real dom0, pass --host ssh://root@DOM0');
   if (options.detailedExitcode && steps.some(({ verdict }) => verdict !== 'met')) process.exitCode = changesExitCode;
 }
@@ -114,13 +114,16 @@ function parseHostCount(text: string): number {
   throw invalidInput('--hosts', `invalid host count "${text}": specify a number from 1 to 16`);
 }
 
-function printNextCommands(lab: Lab, { hosts: _onlyForUp, ...selection }: CommonCliOptions): void {
+function printNextCommands(
+  lab: Lab,
+  { hasRealGuests }: Capabilities,
+  { hosts: _onlyForUp, ...selection }: CommonCliOptions,
+): void {
   const nodes = filterLabToNodes(lab);
   const name = nodes.guests[0]?.name ?? '';
   const victim = nodes.guests.find((guest) => keepsQuorumWithout(nodes, guest));
   const next = [
-    // A simulated guest has no shell.
-    ...(parseHostLocation(lab.firstHost.at, '--host').is === 'simulated' ? [] : [['Log in:', `lab ssh ${name}`]]),
+    ...(hasRealGuests ? [['Log in:', `lab ssh ${name}`]] : []),
     ['Show status:', 'lab status'],
     ...(victim && lab.cluster.stack !== 'none' ? [['Fence a guest:', `lab fence-test --real ${victim.name}`]] : []),
   ];

@@ -4,7 +4,6 @@ import { listGuestNics, getEgressSettings } from '../../config/networks.ts';
 import type { OciSource } from '../../config/oci.ts';
 import { getHostPaths } from '../../config/paths.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
-import type { OciImageSpec } from '../../places/sandbox/oci/index.ts';
 import {
   kernelDependentUnits,
   type ImageRequirements,
@@ -13,6 +12,7 @@ import {
   type SystemDriver,
   buildSystemdIdentityFiles,
 } from './system-driver.ts';
+import type { OciImageSpec } from '../../steps/images/install-image.ts';
 import setAddresses from './set-addresses.sh';
 
 /* An OCI image may contain any distribution with systemd, sshd and ip(8). Nothing else is assumed. */

@@ -6,9 +6,9 @@ import { type Guest, hasContainerGuests, type Image, type Lab } from '../../conf
 import type { LabSpec } from '../../config/schema/index.ts';
 import type { DebianImageSpec } from '../../steps/images/debian-image.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
-import type { OciImageSpec } from '../../places/sandbox/oci/index.ts';
 import { listGuestNics, getEgressSettings } from '../../config/networks.ts';
 import { largeClusterThreshold, listGuestAliases, renderHostsLine, toGuestHostname } from '../../config/nodes.ts';
+import type { OciImageSpec } from '../../steps/images/install-image.ts';
 
 /** What the cluster software, the fence agent and the hypervisor need in the guests. */
 export interface ImageRequirements {

@@ -1,10 +1,10 @@
 import type { Experiment, ExperimentResult, ExperimentRunner } from '../run/experiment.ts';
 import {
   type WorkerCluster,
-  cloneClusterToWorker,
   startWorkerSandbox,
   removeWorkerClusters,
   shareLabLock,
+  getCloning,
 } from '../run/worker-clusters.ts';
 import { type SharedCheckState, CheckRun, type CheckListener, type CheckRunEvent } from './check-run.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
@@ -34,7 +34,7 @@ export async function runOnClusterCopy(
   const checkpoint = assertDefined(main.checkpoint, 'a snapshot');
   const worker = shareLabLock(allocated, main.tested.context.session);
   try {
-    await cloneClusterToWorker(main.tested.context, worker, checkpoint.name);
+    await getCloning(main.tested.context).clone(worker, checkpoint.name);
     await startWorkerSandbox(worker);
     return await withLabContext(worker.session, async (context) => {
       const tested = main.tested.forCopy(context);

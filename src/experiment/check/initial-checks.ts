@@ -19,7 +19,7 @@ import { getDrivers } from '../../drivers/index.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { establishBaseline } from '../run/baseline.ts';
-import { canJoinLabNetwork, writeClientLauncher } from '../programs/test-environment.ts';
+import { writeClientLauncher } from '../programs/test-environment.ts';
 import type { CheckRun, SelectedResource } from './check-run.ts';
 import { initialHealthScenarioName, risksScenarioName } from './scenarios/all.ts';
 import { findAgentErrorLines } from '../history/error-lines.ts';
@@ -234,7 +234,7 @@ export async function assertClientsWork(run: CheckRun): Promise<void> {
       `to read by hand, run:\n    ${toCommand(read)}`,
       ...(write === undefined ? [] : [`to write by hand, run:\n    ${toCommand(write, '1')}`]),
     ];
-    if (!canJoinLabNetwork(run.tested.context))
+    if (!run.tested.context.place.capabilities.joinNetwork)
       hints.push(
         "clients run on this machine, which may have no route to the lab's network; " +
           'if so, send each request from a guest, with ssh GUEST COMMAND',

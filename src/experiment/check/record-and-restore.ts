@@ -9,8 +9,8 @@ import { listOutOfMemoryGuests } from '../../api/diagnosis/diagnose-run.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
 import { emitNotice } from '../../labs/session.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { describeOomKills } from '../../drivers/checks/memory.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** A check whose cluster is ready. */
 interface OpenedCheck {

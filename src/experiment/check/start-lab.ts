@@ -1,17 +1,17 @@
 import { provisionLab } from '../../api/up.ts';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { findOutstandingRestoreError } from '../../api/preflight/outstanding-restore.ts';
 import type { Session } from '../../labs/session.ts';
 import { ClusterStartError, isExpectedFailure, RunFailedError, LabError } from '../../model/errors.ts';
 import { stepIds } from '../../model/ids.ts';
 import { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { LabCheckOptions } from './check-options.ts';
-import { assertNotSimulated } from '../../labs/simulation.ts';
 import { canCreateCheckpoint } from '../run/checkpoint.ts';
 import { confirmDangerousCommand } from '../../labs/confirm.ts';
 import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
 import { withLabAndWorkers } from '../run/worker-clusters.ts';
+import { type LabContext, assertRealGuests } from '../../labs/context.ts';
 
 const command = 'lab check';
 
@@ -21,7 +21,7 @@ const command = 'lab check';
  */
 async function confirmDestructiveCheck(context: LabContext, { yes }: LabCheckOptions): Promise<void> {
   const { session, lab } = context;
-  assertNotSimulated(context, command, 'cannot run resource agents');
+  assertRealGuests(context, command, 'cannot run resource agents');
   if (yes || canCreateCheckpoint(context)) return;
   const warning =
     'lab check powers off guests, kills server processes and temporarily renames files that resources use.';

@@ -1,18 +1,17 @@
-import { statfsSync } from 'node:fs';
 import { availableParallelism, cpus } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import { getHostPaths } from '../../config/paths.ts';
-import { type LabContext, toQuietContext } from '../../labs/open.ts';
 import { emitNotice } from '../../labs/session.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { pluralize } from '../../util/text.ts';
-import { countSandboxesWithinLimits } from '../../places/sandbox/host/user-limits.ts';
-import { getParentDirectory } from '../../steps/ownership.ts';
 import { isInsideLabTest } from '../run/test-processes.ts';
-import { canCloneRunningCluster, type WorkerCluster, allocateWorkerClusters } from '../run/worker-clusters.ts';
+import {
+  canCloneRunningCluster,
+  type WorkerCluster,
+  allocateWorkerClusters,
+  getCloning,
+} from '../run/worker-clusters.ts';
 import type { CheckRun } from './check-run.ts';
-import { runToExit } from '../../util/run-or-throw.ts';
+import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /* Decides how many clusters `lab check` spreads its scenarios across. */
 
@@ -59,18 +58,6 @@ async function measureIdleCpus(): Promise<number> {
 }
 
 /**
- * Returns how many copies of the lab fit on disk. Each holds the snapshot, and two sets of files during a restore.
- */
-async function countCopiesThatFit({ lab, hosts, sandbox }: LabContext, snapshot: string): Promise<number> {
-  const paths = [`${getHostPaths(lab).snapshots}/${snapshot}`, getParentDirectory(lab.image.path)];
-  // Ignore the exit code: du(1) still prints a total if a file disappears while it is running.
-  const { stdout } = await runToExit(hosts.host(lab.firstHost.name), ['du', '-scx', '--block-size=1', ...paths]);
-  const { bavail, bsize } = statfsSync(assertDefined(sandbox, 'a sandbox').state);
-  const bytes = Number.parseInt(stdout.trim().split('\n').at(-1) ?? '');
-  return bytes > 0 ? Math.floor((bavail * bsize) / (2 * bytes)) : 0;
-}
-
-/**
  * Selects the worker clusters that are worth starting and that fit on this machine.
  * @param jobs - undefined to choose automatically
  * @throws CommandFailedError
@@ -84,19 +71,13 @@ export async function selectWorkerClusters(
   const possible = run.shared.workers;
   if (!run.checkpoint || possible.length === 0 || (jobs === undefined && computeClusterCount(batches, Infinity) === 1))
     return [];
-  const { lab, hosts, session } = context;
   const desired =
     Math.min(possible.length + 1, batches, jobs ?? computeClusterCount(batches, await measureIdleCpus())) - 1;
   if (desired <= 0) return [];
-  const capacities = await Promise.all([
-    countSandboxesWithinLimits(hosts.host(lab.firstHost.name), lab.guests.length, desired + 1),
-    countCopiesThatFit(context, run.checkpoint.name),
-  ]);
-  // Leave one copy's worth of headroom for the main cluster and the user's programs.
-  const copies = Math.max(0, Math.min(desired, ...capacities.map((capacity) => capacity - 1)));
+  const copies = await getCloning(context).countClonesThatFit(run.checkpoint.name, desired);
   if (copies < desired && jobs !== undefined)
     emitNotice(
-      session,
+      context.session,
       `running only ${pluralize(copies + 1, 'cluster')} because of limited disk space or per-user kernel limits`,
     );
   return possible.slice(0, copies);

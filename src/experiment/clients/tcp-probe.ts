@@ -1,4 +1,3 @@
-import type { LabContext } from '../../labs/open.ts';
 import { followProgramOutput } from '../../hosts/follow-output.ts';
 import type { Argv } from '../../model/host.ts';
 import { toInlineScript } from '../../model/sh.ts';
@@ -6,6 +5,7 @@ import { poll } from '../../util/poll.ts';
 import probeProgram from './tcp-probe.pl';
 import { type RequestSource, waitForRequests } from './request-source.ts';
 import type { ProbeAttempt } from '../history/requests.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** How long to wait for the probe's first line. It prints ten per second. */
 const startTimeoutMs = 30_000;

@@ -1,5 +1,4 @@
 import type { Guest } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { appendLabSelectionFlags, assertNotInterrupted, awaitWithProgress } from '../../labs/session.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
@@ -9,6 +8,7 @@ import { LabError, readIfReachable } from '../../model/errors.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
 import { clearAllFaults } from './inject.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 const bootTimeoutMs = 600_000;
 

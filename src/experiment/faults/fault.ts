@@ -4,6 +4,7 @@ import { invalidInput } from '../../model/errors.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import type { ResourceInstance } from '../clusters/cluster-tools.ts';
 import type { ExpectedReaction } from '../history/fault-history.ts';
+import type { Capabilities } from '../../labs/place.ts';
 
 /**
  * A failure that can be injected on purpose. The descriptive fields appear in the output and help of `lab fault`
@@ -65,6 +66,7 @@ export interface FaultRequest {
   readonly instance?: ResourceInstance;
   /** Each guest's bridge ports, in network order. Only set for a fault with `needsPorts`. */
   readonly ports?: ReadonlyMap<string, readonly string[]>;
+  readonly cutHostPower?: Capabilities['cutHostPower'];
 }
 
 export const isResourceFault = ({ usage }: Fault): boolean => usage.startsWith('<resource>');

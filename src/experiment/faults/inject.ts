@@ -9,14 +9,13 @@ import { type FaultRequest, type Fault, isResourceFault } from './fault.ts';
 import { invalidInput, CommandFailedError, LabError, readIfReachable, RefusedError } from '../../model/errors.ts';
 import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { assertNoOtherExperiment } from '../../labs/lab-lock.ts';
 import { assertLabOwnership } from '../../api/run-chapters.ts';
 import { appendLabSelectionFlags, awaitWithProgress } from '../../labs/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { hasContainerGuests, type Lab } from '../../config/lab.ts';
-import { assertNotSimulated } from '../../labs/simulation.ts';
+import { type LabContext, assertRealGuests } from '../../labs/context.ts';
 
 export interface FaultOptions {
   /**
@@ -55,8 +54,8 @@ const defaultDurationMs = 600_000;
  * Checks that the targeted domains belong to this lab, since faults address a domain by name only.
  * @throws UnmanagedObjectError if an unmanaged domain has the same name as a targeted guest
  */
-async function assertDomainsManaged({ lab, hosts, sandbox }: LabContext, args: readonly string[]): Promise<void> {
-  if (sandbox) return;
+async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: readonly string[]): Promise<void> {
+  if (place.capabilities.ownsHosts) return;
   const { readState, readOwner } = getDrivers(lab).hypervisor;
   const names = args.flatMap((word) => word.split(','));
   for (const guest of lab.guests.filter(({ name }) => names.includes(name))) {
@@ -195,7 +194,7 @@ async function runInjectionCommands(
 ) {
   const { hosts } = context;
   const { args, instance } = request;
-  const faultCommands = fault.buildCommands(request);
+  const faultCommands = fault.buildCommands({ ...request, cutHostPower: context.place.capabilities.cutHostPower });
   if (forMs !== undefined && fault.isPermanent)
     throw invalidInput('--for', `cannot be used with the "${name}" fault, which lasts until you run lab up`);
   // Otherwise, undoing the failed injection would boot the guest.
@@ -221,7 +220,7 @@ async function runInjectionCommands(
     for (const [host, argv] of commands.clear) await readIfReachable(() => hosts.host(host).run(argv));
     if (!(error instanceof CommandFailedError)) throw error;
     // 127: the simulator does not implement one of the fault's commands.
-    if (error.code === 127) assertNotSimulated(context, 'lab fault', `cannot inject the "${name}" fault`);
+    if (error.code === 127) assertRealGuests(context, 'lab fault', `cannot inject the "${name}" fault`);
     if (!fault.halts) await assertTargetRunning(context, args);
     const reason = error.stderr.trim() || error.message;
     const ErrorClass = fault.breaksResource && error.code === noInputExitCode ? NoProcessError : LabError;

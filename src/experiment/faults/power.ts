@@ -1,5 +1,3 @@
-import { listSandboxHosts } from '../../places/sandbox/host/paths.ts';
-import { killSandboxHostCommand } from '../../places/sandbox/host/stop.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { type Fault, getTargetGuest, buildGuestFaultCommands, type FaultRequest, type FaultCommands } from './fault.ts';
 import { sh } from '../../model/sh.ts';
@@ -27,18 +25,16 @@ export const powerFaults = {
     reaction: 'moves',
     randomArgs: [],
     buildCommands(request) {
-      const { lab, args } = request;
-      const hostIndex = lab.hosts.findIndex(({ name }) => name === args[0]);
+      const { lab, args, cutHostPower } = request;
+      const host = lab.hosts.find(({ name }) => name === args[0]);
       // If a guest and a host share the name, the guest takes precedence.
-      if (hostIndex < 0 || lab.guests.some(({ name }) => name === args[0]))
+      if (!host || lab.guests.some(({ name }) => name === host.name))
         return buildDomainFaultCommands(request, 'destroy', 'start');
       const message = `cannot power off host ${args.join(' ')}, because it is not a sandbox host`;
-      if (!lab.machine) throw invalidInput('lab fault', message, 'power it off manually');
-      const sandboxHosts = listSandboxHosts(lab);
-      // Every host is a sandbox host here. The fallback only satisfies the type checker.
-      const sandboxHost = sandboxHosts[hostIndex] ?? sandboxHosts[0];
+      if (!cutHostPower) throw invalidInput('lab fault', message, 'power it off manually');
+      const { on, argv } = cutHostPower(host.name);
       // There is no `clear` command because only `lab up` can restart the host.
-      return { on: [sandboxHost.machine.name], inject: killSandboxHostCommand(sandboxHost).argv };
+      return { on: [on], inject: argv };
     },
   },
   pause: {

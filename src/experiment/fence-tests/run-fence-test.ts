@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { buildRejoinSteps, omitHealthChapter } from '../../../recipes/runs/parts.ts';
-import { buildUpChapters, type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { confirmDangerousCommand } from '../../labs/confirm.ts';
 import { withLabLock } from '../../labs/hold-lab-lock.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../../api/run-chapters.ts';
@@ -33,6 +33,8 @@ import type { Lab } from '../../config/lab.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
 import { checkReboots } from '../verdict/checkers/reboots.ts';
 import { describeViolation } from '../report/wording/violations.ts';
+import { buildUpChapters } from '../../api/up-chapters.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** The result of a live fence test. `lab fence-test --json` prints it, so do not rename its keys. */
 export interface FenceTestSummary {

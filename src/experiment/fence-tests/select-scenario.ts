@@ -1,11 +1,12 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
-import { appendLabSelectionFlags, type Session } from '../../labs/session.ts';
+import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from './scenarios/crash.ts';
 import { createCutLinkScenario } from './scenarios/cut-link.ts';
 import { createFenceRequestScenario } from './scenarios/fence-request.ts';
 import { createFenceRaceScenario } from './scenarios/partition.ts';
 import { createFenceTestInputError, type FenceScenario } from './fence-scenario.ts';
+import type { LabSelector } from '../../labs/find-lab.ts';
 
 /** The `lab fence-test` options that select a live scenario and control how it fences. */
 export interface FenceScenarioOptions {
@@ -44,7 +45,7 @@ export function isLiveFenceTestRequested(options: FenceScenarioOptions): boolean
 export function selectFenceScenario(
   lab: NodesOnlyLab,
   options: FenceScenarioOptions,
-  session: Session = {},
+  session: LabSelector = {},
 ): FenceScenario {
   const [removedGuest] = lab.leaving;
   if (removedGuest)

@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { getGuestByName } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { assertNotInterrupted } from '../../labs/session.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
 import { quoteArgv } from '../../util/quote.ts';
@@ -21,6 +20,7 @@ import { findOpenPort, probeEndpoint } from './probe-endpoint.ts';
 import { listeningSocketsArgv, parseListeningSockets } from './sockets.ts';
 import type { ResourceExpectation } from '../history/cluster-state.ts';
 import { readVirtualIps } from './virtual-ips.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** Samples a cluster's state without evaluating or modifying it. */
 export class ClusterObserver {

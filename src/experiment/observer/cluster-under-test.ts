@@ -1,7 +1,6 @@
 import { NoClusterError, readQuorateView, pollClusterView } from '../../api/wait.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
-import type { LabContext } from '../../labs/open.ts';
 import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
@@ -12,6 +11,7 @@ import { assertValidExpectations } from './expectations.ts';
 import type { ResourceExpectation } from '../history/cluster-state.ts';
 import type { Host } from '../../model/host.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Returns the inspector for a lab's cluster stack.

@@ -1,7 +1,7 @@
-import type { LabContext } from '../../labs/open.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
 import { FileReadError } from '../../model/errors.ts';
 import { decodeText } from '../../model/change.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Parses the time in which at least one task has waited for a CPU since the boot, in microseconds (the kernel's
@@ -14,8 +14,7 @@ export const parseCpuWaitUs = (pressure = ''): number => Number(/^some .* total=
  * @returns a function that reads the share of the time since then in which tasks waited for a CPU on the busiest
  *   machine, from 0 to 1. It is undefined if no kernel reports it
  */
-export async function startCpuPressureMeter({ lab, hosts, sandbox }: LabContext) {
-  const names = sandbox ? [sandbox.machine.name] : lab.hosts.map(({ name }) => name);
+export async function startCpuPressureMeter({ hosts, place }: LabContext) {
   const read = async (name: string) => {
     const pressure = await hosts
       .host(name)
@@ -27,7 +26,7 @@ export async function startCpuPressureMeter({ lab, hosts, sandbox }: LabContext)
       });
     return { at: performance.now(), waitMs: parseCpuWaitUs(decodeText(pressure)) / 1000 };
   };
-  const starts = await Promise.all(names.map(async (name) => ({ name, ...(await read(name)) })));
+  const starts = await Promise.all(place.machines.map(async (name) => ({ name, ...(await read(name)) })));
   return async (): Promise<number | undefined> => {
     const shares = await flatMapAsync(starts, async (start) => {
       const { at, waitMs } = await read(start.name);

@@ -1,9 +1,9 @@
 import { hasContainerGuests } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import type { ScriptResult, GuestScriptRunner } from '../clusters/inspection.ts';
 import { PersistentShell } from '../../hosts/shell.ts';
 import { CommandHungError, UnreachableError } from '../../model/errors.ts';
 import { formatElapsed } from '../../util/text.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** The combined timeout for all scripts in one call, on an idle machine. */
 const baseTimeoutMs = 30_000;

@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Guest } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import type { GuestReading, ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../../drivers/index.ts';
@@ -12,6 +11,7 @@ import listProcessesScript from './list-processes.sh';
 import { type GuestChangeKind, ProcessChangeTracker } from './guest-changes.ts';
 import type { AddressAcquisitionLog } from './overlaps.ts';
 import { DedicatedShell } from './dedicated-shell.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** `reading` is omitted if the guest did not respond. */
 export interface GuestObservation {

@@ -1,8 +1,8 @@
-import type { LabContext } from '../../labs/open.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { getGuestByName } from '../../config/lab.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Reads the IPv4 addresses that a guest has in addition to those that `lab` assigned, if the first host can reach them.

@@ -6,33 +6,22 @@ import { join, resolve } from 'node:path';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { renderHostsLine } from '../../config/nodes.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { listLockTokens, lockTokenVariable } from '../../labs/lab-lock.ts';
-import { emitNotice, type ResolvedSession } from '../../labs/session.ts';
-import { getDrivers } from '../../drivers/index.ts';
+import type { ResolvedSession } from '../../labs/session.ts';
 import { startProgram } from '../../hosts/programs.ts';
 import { quoteArgv, renderShellVariables } from '../../util/quote.ts';
 import { controlSocketPath } from '../../hosts/ssh.ts';
 import { getUsername } from '../../labs/creator-file.ts';
 import { sshDirectoryPath } from '../../labs/registry.ts';
-import { getErrorMessage } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
-import { getSandboxNsenterArgs, readSandboxInitPid } from '../../places/sandbox/host/start.ts';
 import logCallScript from './log-call.sh';
 import runClientScript from './run-client.sh';
-import { buildTunnelArgv, openTunnel } from '../../places/sandbox/tunnel/open-tunnel.ts';
+import type { LabContext } from '../../labs/context.ts';
+import type { NetworkAccess } from '../../labs/place.ts';
 
-export interface TestEnvironment {
+export interface TestEnvironment extends NetworkAccess {
   /** The test's environment variables. */
   readonly env: NodeJS.ProcessEnv;
-  /**
-   * Wraps a test command so that it can reach the guests. It runs in a local sandbox's network namespace, or in a
-   * tunnel to a remote sandbox.
-   * @throws LabError if the tunnel has broken
-   */
-  readonly wrap: (argv: Argv) => Argv;
-  /** Closes the tunnel, if there is one. */
-  readonly close?: () => void;
 }
 
 /** Returns the directory that holds the `lab`, `ssh` and `scp` wrappers and the tests' hosts file. */
@@ -40,9 +29,6 @@ const getTestDirectory = ({ journal }: LabContext) => join(sshDirectoryPath(jour
 
 /** Returns the log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */
 export const getCallLogPath = (context: LabContext): string => join(getTestDirectory(context), 'calls');
-
-/** Runs "$@" with the file $0 mounted over /etc/hosts. Only that program and its children see the mount. */
-const bindHostsScript = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
 /**
  * Returns ssh(1) options that make a test share one connection per guest, since connecting to an emulated guest
@@ -75,37 +61,9 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
   ].join('\n');
 }
 
-/** Checks whether tests and clients run in the sandbox's network, and so can reach every address in the lab. */
-export const canJoinLabNetwork = ({ sandbox, lab }: LabContext): boolean =>
-  sandbox !== undefined && getDrivers(lab).hypervisor.sandbox === 'host';
-
-/**
- * Gives local programs access to the lab's network. Returns undefined if they have to use this machine's own routes.
- * @param hostsPath - the file that replaces /etc/hosts
- */
-async function joinLabNetwork(
-  context: LabContext,
-  hostsPath: string,
-): Promise<Pick<TestEnvironment, 'wrap' | 'close'> | undefined> {
-  const { session, hosts, sandbox } = context;
-  if (!sandbox || !canJoinLabNetwork(context)) return undefined;
-  const { machine } = sandbox;
-  if (machine.login)
-    return openTunnel(context, hostsPath).catch((error: unknown) => {
-      emitNotice(session, `${getErrorMessage(error)}\n  tests and clients can reach the guests only with ssh`);
-      return undefined;
-    });
-  const leader = await readSandboxInitPid(hosts.host('local'), sandbox);
-  if (!leader) return undefined;
-  // Only root can enter the network namespace directly. Other users must also enter the sandbox's user namespace.
-  const target = machine.isRoot ? ['--target', String(leader)] : getSandboxNsenterArgs(machine, leader);
-  const withHosts = ['unshare', '--mount', 'sh', '-c', bindHostsScript, hostsPath];
-  return { wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
-}
-
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
- * addresses, and access to the sandbox network. The caller must close it.
+ * addresses, and access to the lab's network. The caller must close any tunnel.
  * @param sshOptions - extra options for `ssh` and `scp`
  */
 export async function prepareTestEnvironment(
@@ -121,7 +79,7 @@ export async function prepareTestEnvironment(
     hostsPath,
     renderTestHostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''),
   );
-  const network = await joinLabNetwork(context, hostsPath);
+  const network = await context.place.capabilities.joinNetwork?.(context, hostsPath);
   // Inside the sandbox network, ssh can reach the guests directly.
   const ssh = ['-F', config, ...(network ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
   const baseEnv = session.env ?? process.env;
@@ -163,8 +121,8 @@ function getLabVariables(session: ResolvedSession) {
  * @returns the script's path
  */
 export async function writeClientLauncher(context: LabContext): Promise<string> {
-  const { env, wrap, close } = await prepareTestEnvironment(context);
-  close?.();
+  const { env, wrap, tunnel } = await prepareTestEnvironment(context);
+  tunnel?.close();
   const directory = getTestDirectory(context);
   // The user's own variables may hold secrets, so the script inherits them instead. It outlives the lock.
   const variables = Object.entries(env).filter(
@@ -173,7 +131,7 @@ export async function writeClientLauncher(context: LabContext): Promise<string> 
   const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
   const inEnv: Argv = ['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)];
   // lab's own tunnel does not outlive this command.
-  const argv = close ? await buildTunnelArgv(context, join(directory, 'hosts'), inEnv) : wrap(inEnv);
+  const argv = tunnel ? await tunnel.wrapStandalone(inEnv) : wrap(inEnv);
   const path = resolve(directory, '../run-client');
   await writeFile(`${path}.values`, renderShellVariables({ wrapper: quoteArgv(argv) }));
   await writeFile(path, runClientScript, { mode: 0o755 });

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { findUnmetFaultRequirement } from '../faults/inject.ts';
 import { withLabLock } from '../../labs/hold-lab-lock.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
@@ -26,6 +26,7 @@ import {
 } from './fault-sequence.ts';
 import { resolveMeasurement } from '../run/measurement.ts';
 import { readPolicySettings } from '../run/policy-settings.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 export interface RandomFaultRunOptions extends ClientOptions, Pick<Experiment, 'command' | 'onLine'> {
   /** The same seed produces the same faults. */

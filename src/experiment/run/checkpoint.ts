@@ -3,7 +3,6 @@ import { hasContainerGuests } from '../../config/lab.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
-import { type LabContext, toQuietContext } from '../../labs/open.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
 import {
   SavedState,
@@ -11,6 +10,7 @@ import {
   throwUnhealthyAfterRestore,
   UnhealthyAfterRestoreError,
 } from './saved-state.ts';
+import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /** After Ctrl-C, how long to wait for the restored cluster. It finishes starting without `lab`. */
 const interruptedWaitMs = 15_000;
@@ -20,7 +20,7 @@ const maxSteadyAfterPauseMs = 15_000;
 
 /** Checks whether the lab can be snapshotted and restored without prompting. */
 export const canCreateCheckpoint = (context: LabContext): boolean =>
-  context.sandbox !== undefined && canSnapshot(context);
+  context.place.capabilities.ownsHosts && canSnapshot(context);
 
 /**
  * Snapshots a sandbox in its current state, including any manual changes.

@@ -3,7 +3,6 @@ import { selectRestartChapters } from '../../../recipes/runs/parts.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import { clearAllFaults } from '../faults/inject.ts';
 import { getGuestByName } from '../../config/lab.ts';
-import { buildUpChapters, toQuietContext } from '../../labs/open.ts';
 import { runChapters } from '../../api/run-chapters.ts';
 import { awaitWithProgress } from '../../labs/session.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
@@ -35,6 +34,8 @@ import { getObserverTimeoutScale } from '../observer/dedicated-shell.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
 import type { RequestSource } from '../clients/request-source.ts';
 import { collectRequests } from './measurement.ts';
+import { buildUpChapters } from '../../api/up-chapters.ts';
+import { toQuietContext } from '../../labs/context.ts';
 
 /** The long interval applies while the cluster is idle. */
 const sampleIntervalMs = { short: 300, long: 750 };

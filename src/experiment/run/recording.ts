@@ -2,7 +2,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { filterLabToNodes } from '../../config/nodes.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { emitNotice } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import type { HostName } from '../../model/host.ts';
@@ -31,6 +30,7 @@ import { savedCibArgv, collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { registerCibSecrets } from '../../formats/xml.ts';
 import { hasContainerGuests } from '../../config/lab.ts';
 import { renderSharedLabFile } from '../report/lab-file.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** An active recording, which follows a lab's logs and writes them to a report. */
 export interface Recording {
@@ -104,7 +104,8 @@ export async function startRecording(context: LabContext, name: string, callLogP
     const ms = Date.now() - began;
     for (const follower of healthFollowers) follower.stop();
     // After Ctrl-C, do not make the user wait for an unresponsive guest.
-    const needsDiagnostics = outcome.passed !== true && !session.signal?.aborted && !context.isSimulated;
+    const needsDiagnostics =
+      outcome.passed !== true && !session.signal?.aborted && context.place.capabilities.hasRealGuests;
     const reading = needsDiagnostics ? collectDiagnosticFiles(context) : new Map<string, string>();
     const [files] = await Promise.all([reading, ...logFollowers.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of logFollowers)
@@ -121,8 +122,8 @@ export async function startRecording(context: LabContext, name: string, callLogP
 }
 
 /** Follows each guest's journal and each host's fencing and fault units. Simulated hosts have no journal. */
-function followLogs({ lab, hosts, isSimulated }: LabContext): readonly LogFollower[] {
-  if (isSimulated) return [];
+function followLogs({ lab, hosts, place }: LabContext): readonly LogFollower[] {
+  if (!place.capabilities.hasRealGuests) return [];
   const now = Date.now();
   const follow = (name: HostName, units?: readonly string[]) =>
     new LogFollower(hosts, name, now, buildJournalArgv(lab, name, units));
@@ -156,17 +157,19 @@ function queryAnyNode<T>(
 }
 
 async function registerClusterSecrets(context: LabContext): Promise<void> {
-  if (context.isSimulated) return;
+  if (!context.place.capabilities.hasRealGuests) return;
   const result = await queryAnyNode(context, (node) => context.hosts.host(node).run(savedCibArgv, { timeoutMs }));
   registerCibSecrets(result?.stdout ?? '');
 }
 
 /** Returns lab's version, the kind of guests, and the versions of their software. */
 async function readVersions(context: LabContext): Promise<readonly string[]> {
-  const { lab, hosts, isSimulated } = context;
+  const { lab, hosts, place } = context;
   const query = async (node: HostName) =>
     (await hosts.host(node).run(sh(versionsScript), { timeoutMs })).stdout || undefined;
-  const text = isSimulated ? undefined : (versionsCache.get(hosts) ?? (await queryAnyNode(context, query)));
+  const text = place.capabilities.hasRealGuests
+    ? (versionsCache.get(hosts) ?? (await queryAnyNode(context, query)))
+    : undefined;
   versionsCache.set(hosts, text);
   const guests = hasContainerGuests(lab) ? 'container guests' : `${lab.hypervisor} VMs`;
   return [`lab ${version}`, guests, ...(text?.trim().split('\n') ?? [])];

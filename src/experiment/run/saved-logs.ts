@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { release } from 'node:os';
 import { join } from 'node:path';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { emitNotice, type Session, awaitWithProgress } from '../../labs/session.ts';
 import {
   invalidInput,
@@ -16,6 +16,7 @@ import { collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { createReportManifest, hasReportManifest, writeTrackedFile } from '../report/manifest.ts';
 import { createReportDirectory } from '../report/reports.ts';
 import { renderSharedLabFile } from '../report/lab-file.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /* Saves everything needed for a bug report to one directory. */
 
@@ -46,7 +47,7 @@ export async function saveLogBundle(
   directory: string,
   names?: readonly HostName[],
 ): Promise<void> {
-  const { session, lab, hosts, sandbox } = context;
+  const { session, lab, place } = context;
   const files = await awaitWithProgress(session, () => 'saving logs', collectDiagnosticFiles(context, names));
   // If the copy were named lab.yaml, commands run in this directory would mistake it for a lab.
   files.set('lab-yaml.txt', renderSharedLabFile(lab.source));
@@ -55,9 +56,7 @@ export async function saveLogBundle(
     if (text !== '') writeTrackedFile(join(directory, name), text);
   };
   for (const [name, text] of files) write(name, text);
-  if (!sandbox) return;
-  const { stdout } = await hosts.host(sandbox.machine.name).read(['tail', '-n', '500', sandbox.consoleLog]);
-  write('sandbox-console.log', stdout);
+  for (const [name, text] of await place.readLogs()) write(name, text);
 }
 
 /** Awaits an operation that starts the lab. If the lab fails to start, saves its logs to lab-report/lab-up. */
@@ -74,7 +73,7 @@ export async function saveLogsOnStartFailure<T>(session: Session, work: Promise<
 }
 
 async function reportFailure(context: LabContext, error: Error): Promise<void> {
-  if (context.isSimulated) return;
+  if (!context.place.capabilities.hasRealGuests) return;
   const directory = createReportDirectory('lab-up');
   writeTrackedFile(join(directory, 'failure.txt'), `${formatErrorWithCauses(error)}\n`);
   await saveLogBundle(context, directory);

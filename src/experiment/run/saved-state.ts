@@ -1,8 +1,8 @@
 import { deleteSnapshot, hasSnapshot, listSnapshots, saveSnapshot } from '../../api/snapshot.ts';
-import { type LabContext, toQuietContext } from '../../labs/open.ts';
 import { clearRestoreDue, recordRestoreDue } from '../../api/preflight/outstanding-restore.ts';
 import { appendLabSelectionFlags, emitNotice, type Session } from '../../labs/session.ts';
 import { InterruptedError, isExpectedFailure, LabError } from '../../model/errors.ts';
+import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /** The guests' files were restored, but the cluster did not become healthy. */
 export class UnhealthyAfterRestoreError extends LabError {}

@@ -1,6 +1,7 @@
 import { startProgram } from '../../hosts/programs.ts';
 import { sh } from '../../model/sh.ts';
-import type { SandboxPaths } from '../../places/sandbox/host/paths.ts';
+import type { WorkerLocation } from '../../labs/place.ts';
+import { quoteArgv } from '../../util/quote.ts';
 import cleanUpOnExitScript from './clean-up-on-exit.sh';
 import killMarkedProcessesScript from './kill-marked-processes.sh';
 
@@ -22,9 +23,9 @@ export async function runWithProcessCleanup<T>(test: (env: NodeJS.ProcessEnv) =>
   }
 }
 
-/** Runs `work`, then kills its tests and worker sandboxes. A separate process does that, in case lab is killed. */
-export async function withCleanupOnExit<T>(workers: readonly SandboxPaths[], work: () => Promise<T>): Promise<T> {
-  const argv = sh(cleanUpOnExitScript, String(process.pid), ...workers.map(({ state }) => state));
+/** Runs `work`, then kills its tests and worker clusters. A separate process does that, in case lab is killed. */
+export async function withCleanupOnExit<T>(workers: readonly WorkerLocation[], work: () => Promise<T>): Promise<T> {
+  const argv = sh(cleanUpOnExitScript, String(process.pid), ...workers.map(({ killArgv }) => quoteArgv(killArgv)));
   const cleaner = startProgram(argv, { stdout: 'ignore', stderr: 'ignore' });
   try {
     return await work();

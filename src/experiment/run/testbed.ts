@@ -1,12 +1,12 @@
 import { getPrimaryGuest } from '../../config/lab.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { emitNotice } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
-import { canRunInContainers } from '../../labs/parse-lab.ts';
 import { startRecording } from './recording.ts';
 import type { Testbed } from './run-experiment.ts';
 import { prepareTestEnvironment } from '../programs/test-environment.ts';
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
+import { canRunInContainers } from '../../drivers/driver-selection.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** Creates a testbed from a lab in its current state. The context must stay open until the experiment ends. */
 export const createTestbed = (context: LabContext): Testbed => ({

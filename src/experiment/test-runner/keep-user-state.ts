@@ -2,13 +2,14 @@ import { stopLab } from '../../api/down.ts';
 import { canSnapshot, readInterruptedRestore, restartCluster, restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { readLabStatus } from '../../api/status.ts';
 import { provisionLab } from '../../api/up.ts';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { isLabMissing } from '../../labs/lab-not-found.ts';
 import { findOutstandingRestoreError, isRestoreDue } from '../../api/preflight/outstanding-restore.ts';
 import { awaitWithProgress, emitNotice, type Session, toQuietSession } from '../../labs/session.ts';
 import { ClusterStartError, isExpectedFailure, LabError, readIfReachable, RunFailedError } from '../../model/errors.ts';
 import { SavedState, throwUnhealthyAfterRestore, toCleanupContext } from '../run/saved-state.ts';
 import { createSnapshotNameReader, readTestSnapshotNames, rethrowAsStartError } from './resettable-cluster.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /* Tests reset the guests, so whatever the user has changed in them is saved first. */
 

@@ -19,8 +19,7 @@ import {
   type GuestSetup,
 } from '../../config/lab.ts';
 import { type OciDigestMap, listOciSources, applyOciDigests } from '../../config/oci.ts';
-import { buildUpChapters, type LabContext, toQuietContext, openLabContext, withLabContext } from '../../labs/open.ts';
-import { resolveOciDigests } from '../../places/sandbox/oci/pull.ts';
+import { openLabContext, withLabContext } from '../../labs/open.ts';
 import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
 import { runChapters } from '../../api/run-chapters.ts';
 import { emitNotice, toQuietSession, type Session } from '../../labs/session.ts';
@@ -32,6 +31,8 @@ import { startRecording } from '../run/recording.ts';
 import type { Testbed } from '../run/run-experiment.ts';
 import { buildSshMultiplexingArgs, getCallLogPath, prepareTestEnvironment } from '../programs/test-environment.ts';
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
+import { buildUpChapters } from '../../api/up-chapters.ts';
+import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /**
  * Returns the name of the clean cluster's snapshot, derived from lab.yaml and every file and image it references.
@@ -109,7 +110,10 @@ export function createSnapshotNameReader(session: Session): () => Promise<string
   let digests: OciDigestMap | undefined;
   return async () => {
     const lab = loadLabConfig(session);
-    digests ??= listOciSources(lab).length > 0 ? await withLabContext(session, resolveOciDigests) : new Map();
+    digests ??=
+      listOciSources(lab).length > 0
+        ? await withLabContext(session, (context) => context.place.resolveImageDigests(context))
+        : new Map();
     return getTestSnapshotName(applyOciDigests(lab, digests));
   };
 }
@@ -162,7 +166,7 @@ export function createResettableCluster(session: Session, options: ClusterOption
       record: (name) => startRecording(opened, name, calls),
       async environment() {
         const environment = await prepareTestEnvironment(opened, await buildSshMultiplexingArgs());
-        await closeIdleSessions(opened);
+        if (environment.tunnel) await closeIdleSessions(opened);
         return { ...environment, env: { ...environment.env, LAB_CALLS: calls } };
       },
       startCpuPressureMeter: () => startCpuPressureMeter(opened),
@@ -177,10 +181,9 @@ export function createResettableCluster(session: Session, options: ClusterOption
  * Closes the shells with which lab reads a remote sandbox. sshd allows ten sessions, beyond which a test's own lab
  * commands must log in again, which is slow and needs an SSH key.
  */
-async function closeIdleSessions({ lab, hosts, sandbox }: LabContext): Promise<void> {
-  if (!sandbox?.machine.login) return;
+async function closeIdleSessions({ lab, hosts, place }: LabContext): Promise<void> {
   // Without Pacemaker, the recording keeps reading each node's health.
-  if (getDrivers(lab).cluster.service) await hosts.forget(sandbox.machine.name);
+  if (getDrivers(lab).cluster.service) await hosts.forget(place.machines[0]);
   else hosts.kill();
 }
 

@@ -1,8 +1,7 @@
 import { restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { largeClusterThreshold } from '../../config/nodes.ts';
-import { type LabContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
-import { confirmDirectory } from '../../places/sandbox/directory.ts';
 import { emitNotice, type Session, awaitWithProgress } from '../../labs/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { isExpectedFailure, getErrorMessage, ClusterStartError, formatErrorWithCauses } from '../../model/errors.ts';
@@ -25,18 +24,19 @@ import {
 } from './resettable-cluster.ts';
 import {
   canCloneRunningCluster,
-  cloneClusterToWorker,
   type WorkerCluster,
   allocateWorkerClusters,
   removeWorkerClusters,
   startWorkerSandbox,
   shareLabLock,
   withLabAndWorkers,
+  getCloning,
 } from '../run/worker-clusters.ts';
 import { listTestRuns, type TestRun, type TestRunSelection } from './runs.ts';
 import { type KeptUserState, keepUserState } from './keep-user-state.ts';
 import { createJunitWriter } from '../report/junit-file.ts';
 import { type ScheduledCluster, scheduleJobs } from '../run/schedule.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** Options and callbacks for running tests. */
 export interface TestRunnerOptions extends Pick<Session, 'onWait'> {
@@ -83,7 +83,7 @@ export async function confirmTestsAndPickWorkers(
 ): Promise<readonly WorkerCluster[]> {
   const workers = await tryWithContext(session, async (context) => {
     // Prompt now because worker clusters are non-interactive.
-    await confirmDirectory(context, { yes });
+    await context.place.approveWrites({ yes });
     await confirmFilesOutsideProject(context, { yes });
     return allocateWorkerClusters(context, jobs(context));
   });
@@ -208,7 +208,7 @@ function createClusters(
     await onStarted(context);
     snapshotName = snapshot;
     if (canCloneRunningCluster(context))
-      for (const lab of workers) copies.set(lab, cloneClusterToWorker(context, lab, snapshot));
+      for (const lab of workers) copies.set(lab, getCloning(context).clone(lab, snapshot));
     await Promise.allSettled(copies.values());
   }
   async function start(lab: WorkerCluster): Promise<void> {

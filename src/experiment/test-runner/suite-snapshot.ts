@@ -2,17 +2,16 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { deleteSnapshot, listSnapshots, saveSnapshot } from '../../api/snapshot.ts';
-import { type LabContext, toQuietContext, withLabContext } from '../../labs/open.ts';
+import { withLabContext } from '../../labs/open.ts';
 import type { Session } from '../../labs/session.ts';
-import { formatLabLocation } from '../../labs/host-location.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { readLastSuite, recordLastSuite } from '../../labs/last-suite.ts';
-import { journalPath } from '../../labs/registry.ts';
-import { getLabStateDirectory } from '../../places/sandbox/machines.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { notifyHowToRestore } from '../run/saved-state.ts';
 import { prepareToSave, saveFailureMessage } from './keep-user-state.ts';
 import { rethrowAsStartError } from './resettable-cluster.ts';
+import { type LabContext, toQuietContext } from '../../labs/context.ts';
+import { getLabJournalPath } from '../../labs/registry.ts';
 
 /*
  * An external runner, such as Vitest or pytest, does not tell lab which test is its last, and may kill lab after it.
@@ -58,8 +57,7 @@ async function saveAndPrune(context: LabContext, id: string, isLeftBySuite: bool
  */
 export async function saveBeforeSuite(session: Session, runnerPid: number, yes?: boolean): Promise<void> {
   const id = getSuiteId(runnerPid);
-  const lab = loadLabConfig(session);
-  const journal = journalPath(getLabStateDirectory(lab.name, session.env), formatLabLocation(lab));
+  const journal = getLabJournalPath(loadLabConfig(session), session.env);
   const lastSuite = readLastSuite(journal);
   if (lastSuite === id) return;
   if (await prepareToSave(session, yes))

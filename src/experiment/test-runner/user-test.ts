@@ -7,7 +7,6 @@ import { runWithProcessCleanup } from '../run/test-processes.ts';
 import type { TestRun } from './runs.ts';
 import type { FaultHistory } from '../history/fault-history.ts';
 import type { PolicySettings } from '../history/record.ts';
-import type { LabContext } from '../../labs/open.ts';
 import { isClusterManaged } from '../../drivers/manual-cluster.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
@@ -15,6 +14,7 @@ import { readVirtualIps } from '../observer/virtual-ips.ts';
 import { parseAcceptedRisks } from '../run/policy-settings.ts';
 import { collectRequests, withCpuPressure } from '../run/measurement.ts';
 import { summarizeHistory } from '../report/wording/findings.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /** The clients that run during each test, and what is needed to judge their requests. */
 export interface TestClients {

@@ -1,23 +1,22 @@
-import { stopSandboxChapter } from '../../../recipes/runs/down.ts';
 import { selectChaptersById } from '../../../recipes/runs/up.ts';
-import { buildUpChapters, type LabContext, type OpenContextOptions, withLabContext } from '../../labs/open.ts';
-import { notifyIfLabAbsent, notifyIfOwnedByOtherUser } from '../../labs/lab-not-found.ts';
+import { withLabContext } from '../../labs/open.ts';
+import { notifyIfLabAbsent } from '../../labs/lab-not-found.ts';
 import { runChapters, type CommonRunOptions } from '../../api/run-chapters.ts';
-import { isDirectoryInUse } from './directory.ts';
 import type { Session } from '../../labs/session.ts';
-import { getWorkLockPath } from '../../hosts/work-lock.ts';
-import { removeLocalLabState, readLabRegistry, findLabRegistryEntry } from '../../labs/registry.ts';
 import { formatLabLocation } from '../../labs/host-location.ts';
 import { invalidInput, readIfReachable } from '../../model/errors.ts';
-import { runOrThrow } from '../../util/run-or-throw.ts';
-import { sh } from '../../model/sh.ts';
 import { listChapterSteps } from '../../model/step.ts';
-import type { SandboxPaths } from './host/paths.ts';
-import { destroySandboxChapter } from './host/stop.ts';
+import { type SandboxPaths, listSandboxHosts } from './host/paths.ts';
 import { readRunningPid } from './running-pid.ts';
 import { buildStopGuestsChapter } from '../../api/down.ts';
-import { prepareProvisioning } from '../../api/up.ts';
-import { checkMachineAfterPlan } from './machine-checks.ts';
+import { prepareProvisioning, checkMachineAfterPlan } from '../../api/up.ts';
+import { buildUpChapters } from '../../api/up-chapters.ts';
+import type { LabContext, OpenContextOptions } from '../../labs/context.ts';
+import type { Lab } from '../../config/lab.ts';
+import { chapterIds } from '../../model/ids.ts';
+import { chapter } from '../../steps/chapter.ts';
+import { ensureSandboxStopped } from './host/stop.ts';
+import { removeSandbox } from './remove.ts';
 
 /**
  * Like `withLabContext`, but also passes the sandbox to `work`.
@@ -29,7 +28,7 @@ export function withSandboxContext<T>(
   openOptions?: OpenContextOptions,
 ): Promise<T> {
   const inSandbox = (context: LabContext) => {
-    if (context.sandbox) return work(context, context.sandbox);
+    if (context.lab.machine) return work(context, listSandboxHosts(context.lab)[0]);
     const message = `the host ${formatLabLocation(context.lab)} is not a sandbox`;
     throw invalidInput('lab sandbox', message, 'to use a sandbox, pass --host sandbox');
   };
@@ -40,7 +39,7 @@ export function withSandboxContext<T>(
 export function startSandbox(session: Session, options: CommonRunOptions): Promise<void> {
   const work = async (opened: LabContext) => {
     const context = await prepareProvisioning(opened, options);
-    const running = runChapters(context, selectChaptersById(buildUpChapters(context), ['sandbox']), {
+    const running = runChapters(context, selectChaptersById(buildUpChapters(context), [chapterIds.hosts]), {
       ...options,
       command: 'lab sandbox up',
       mayBeAbsent: true,
@@ -64,7 +63,7 @@ export const stopSandbox = (session: Session): Promise<void> =>
 /** Deletes the sandbox and all its guests after asking for approval. */
 export function destroySandbox(session: Session, { yes }: CommonRunOptions = {}): Promise<void> {
   const runOptions = { yes, command: 'lab sandbox destroy', destructionHeading: 'lab sandbox destroy will remove' };
-  return withSandboxContext(session, (context, sandbox) => removeSandbox(context, sandbox, runOptions), {
+  return withSandboxContext(session, (context) => removeSandbox(context, runOptions), {
     destroys: true,
   });
 }
@@ -82,22 +81,7 @@ export const readSandboxStatus = (session: Session) =>
     return { lab: lab.name, running: pid !== undefined, ...whileRunning, state, serial: consoleLog, cache };
   });
 
-/** Deletes a sandbox and its local records, using an open context. */
-export async function removeSandbox(
-  context: LabContext,
-  sandbox: SandboxPaths,
-  runOptions: Parameters<typeof runChapters>[2],
-) {
-  const { session, lock, lab, creatorFile, hosts } = context;
-  // A `lab up` that was interrupted early leaves only local records and a lock file.
-  const isRegistered = findLabRegistryEntry(lab, readLabRegistry(session.env)) !== undefined;
-  if (!isRegistered && !isDirectoryInUse(context) && (await notifyIfLabAbsent(context))) return;
-  await notifyIfOwnedByOtherUser(context, sandbox);
-  await runChapters(context, [destroySandboxChapter(lab)], { ...runOptions, mayBeAbsent: true });
-  if (runOptions.dryRun) return;
-  // Remove all these files in one command, because every command recreates the work lock file (work-lock.ts).
-  // The directory is kept if it still contains journals for this lab's other hosts.
-  const cleanupScript = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
-  await runOrThrow(hosts.host(sandbox.machine.name), sh(cleanupScript, creatorFile.path, lock, getWorkLockPath(lock)));
-  await removeLocalLabState({ name: lab.name, where: formatLabLocation(lab) }, session.env);
-}
+/** Implements `lab sandbox down`, which stops the sandbox hosts. */
+const stopSandboxChapter = chapter('sandbox', 'Stop the sandbox', ({ on }, lab: Lab) => {
+  on(listSandboxHosts(lab)[0].machine.name).step('stop', ensureSandboxStopped(lab));
+});

@@ -1,30 +1,24 @@
 import { dirname, join, resolve } from 'node:path/posix';
 import type { Lab, SandboxMachine } from '../../config/lab.ts';
-import { sandboxCreatorFilePath } from '../../labs/creator-file.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
 import { formatLabLocation } from '../../labs/host-location.ts';
 import { isSameMachine } from './machine-connection.ts';
 import {
   findLabRegistryEntry,
-  journalPath,
   machineRegistryEntryPath,
   readLabRegistry,
   readMachineRegistry,
   writeRegistryEntry,
+  getLabJournalPath,
 } from '../../labs/registry.ts';
 import { getErrorMessage, invalidInput, LabError } from '../../model/errors.ts';
 import { formatHostName, type HostPool, type HostReader } from '../../model/host.ts';
-import { getSandboxPaths, type SandboxPaths } from './host/paths.ts';
+import { sandboxCreatorFilePath, getSandboxPaths, type SandboxPaths } from './host/paths.ts';
 import { readSandboxLabNames } from './labs.ts';
-import { getLabStateDirectory } from './machines.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
-import {
-  type ApprovalOptions,
-  filterUnapproved,
-  recordApprovals,
-  requestApproval,
-} from '../../api/preflight/outside-files.ts';
+import { filterUnapproved, recordApprovals, requestApproval } from '../../api/preflight/outside-files.ts';
 import { appendLabSelectionFlags, type ResolvedSession } from '../../labs/session.ts';
+import type { ApprovalOptions } from '../../labs/context.ts';
 
 /*
  * A sandbox mounts, runs and deletes whatever it finds in its state and cache, and an untrusted lab.yaml can point
@@ -47,8 +41,7 @@ const getConfiguredDirectory = ({ directory }: Lab, { state }: SandboxMachine) =
   directory !== undefined && state === join(directory, 'state/lab') ? directory : undefined;
 
 /** Returns the lab's journal, next to which its approvals are stored. */
-const getJournal = ({ session, lab }: DirectoryContext) =>
-  journalPath(getLabStateDirectory(lab.name, session.env), formatLabLocation(lab));
+const getJournal = ({ session, lab }: DirectoryContext) => getLabJournalPath(lab, session.env);
 
 /** The prefix distinguishes this approval from one to share the same path with the guests. */
 const formatApproval = (directory: string) => `directory: ${directory}`;

@@ -2,11 +2,11 @@ import { dirname } from 'node:path/posix';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { FileReadError } from '../../model/errors.ts';
-import type { Argv, Host, HostReader } from '../../model/host.ts';
+import type { Host, HostReader } from '../../model/host.ts';
 import { type SandboxPaths, getSandboxPaths, readExistingSandboxHosts } from './host/paths.ts';
 import { readSandboxInitPid } from './host/start.ts';
 import { inUserNamespaceArgv } from './namespaces.ts';
-import { runToExit } from '../../util/run-or-throw.ts';
+import { readDiskUsage } from '../../facts/disk-usage.ts';
 
 /**
  * Awaits a read and returns undefined if the file is unreadable. It may belong to another user, for example after
@@ -56,25 +56,14 @@ export async function readSandboxDomainSummary(host: HostReader, first: SandboxP
   };
 }
 
-/**
- * Reads the disk usage of each path, in bytes. Paths that do not exist are omitted.
- * @param excludes - du(1) exclude patterns
- */
-export async function readDiskUsage(
+/** Like `readDiskUsage`. A regular user needs a user namespace to enter the directories of other sandbox users. */
+export const readSandboxDiskUsage = (
   host: Host,
   { isRoot }: Pick<SandboxMachine, 'isRoot'>,
   paths: readonly string[],
-  excludes: readonly string[] = [],
-): Promise<ReadonlyMap<string, number>> {
-  if (paths.length === 0) return new Map();
-  const du: Argv = ['du', '-sx0B1', ...excludes.map((pattern) => `--exclude=${pattern}`), '--', ...paths];
-  // Ignore the exit code, because a running guest's files come and go. A non-root user needs a user namespace to
-  // enter other sandbox users' directories. If it cannot be set up, the script fails or kills itself, and the
-  // second du counts whatever is accessible.
-  const namespaceOutput = isRoot ? '' : (await host.run(inUserNamespaceArgv(du))).stdout;
-  const lines = (namespaceOutput || (await runToExit(host, du)).stdout).split('\0').filter(Boolean);
-  return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), Number.parseInt(line)]));
-}
+  excludes?: readonly string[],
+): Promise<ReadonlyMap<string, number>> =>
+  readDiskUsage(host, paths, { excludes, elevate: isRoot ? undefined : inUserNamespaceArgv });
 
 /**
  * Reads each lab's disk usage in bytes, excluding shared images.
@@ -82,6 +71,6 @@ export async function readDiskUsage(
  */
 export async function readLabDiskUsage(host: Host, machine: SandboxMachine, sandboxHosts: readonly SandboxPaths[]) {
   const directories = sandboxHosts.map(({ state }) => dirname(state));
-  const sizes = await readDiskUsage(host, machine, directories, ['box/systems']);
+  const sizes = await readSandboxDiskUsage(host, machine, directories, ['box/systems']);
   return directories.map((directory) => sizes.get(directory));
 }

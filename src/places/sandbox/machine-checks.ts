@@ -1,24 +1,21 @@
-import { hasContainerGuests, listLabImages } from '../../config/lab.ts';
-import { canRunInContainers } from '../../labs/parse-lab.ts';
-import { LabError, RunFailedError } from '../../model/errors.ts';
+import { hasContainerGuests, listLabImages, type Lab } from '../../config/lab.ts';
+import { LabError } from '../../model/errors.ts';
 import { diagnoseKvmAccess } from '../../steps/kvm-access.ts';
-import { isSandboxPartlyDeleted } from './host/paths.ts';
+import { isSandboxPartlyDeleted, listSandboxHosts } from './host/paths.ts';
 import { assertSandboxRequirements, assertSupportedCpu } from './host/requirements.ts';
 import { listSandboxPackages } from './host/steps.ts';
 import { assertUserLimits } from './host/user-limits.ts';
 import { readRunningPid } from './running-pid.ts';
-import type { LookupContext } from '../../labs/lab-not-found.ts';
-import { getOuterSandboxLab } from './provider.ts';
-import { appendLabSelectionFlags, emitNotice, toQuietSession } from '../../labs/session.ts';
+import { appendLabSelectionFlags, emitNotice, type Session } from '../../labs/session.ts';
+import { canRunInContainers } from '../../drivers/driver-selection.ts';
+import { getOuterSandboxLab } from './outer-lab.ts';
+import type { HostPool } from '../../model/host.ts';
 
-/*
- * Checks that a machine can run a lab's sandbox. A real run makes them before its first change, and a dry run after
- * printing its plan, so both refuse for the same reasons.
- */
+/* Checks that a machine can run a lab's sandbox. */
 
 /** @throws LabError if the sandbox is not running and the machine cannot start it */
-export async function assertSandboxCanStart({ session, lab, hosts, sandbox }: LookupContext): Promise<void> {
-  if (!sandbox) return;
+export async function assertSandboxCanStart(session: Session, lab: Lab, hosts: HostPool): Promise<void> {
+  const [sandbox] = listSandboxHosts(lab);
   const machine = hosts.host(sandbox.machine.name);
   if ((await readRunningPid(machine, sandbox)) !== undefined) return;
   const { file, name, host } = session;
@@ -49,19 +46,6 @@ export async function assertSandboxCanStart({ session, lab, hosts, sandbox }: Lo
 }
 
 /** @throws UnsuitableMachineError if the per-user limits are too low for whatever has yet to start */
-export async function assertSandboxWithinLimits({ lab, hosts, sandbox }: LookupContext): Promise<void> {
-  if (sandbox) await assertUserLimits(hosts, getOuterSandboxLab(lab), hasContainerGuests(lab) ? lab.guests : []);
-}
-
-/**
- * Awaits a dry run and then checks the machine, even if the plan has failed steps.
- * @throws LabError if the machine cannot run the plan
- */
-export async function checkMachineAfterPlan<T>(context: LookupContext, planning: Promise<T>): Promise<T> {
-  await planning.catch((error: unknown) => {
-    if (!(error instanceof RunFailedError)) throw error;
-  });
-  await assertSandboxCanStart({ ...context, session: toQuietSession(context.session) });
-  await assertSandboxWithinLimits(context);
-  return planning;
+export async function assertSandboxWithinLimits(lab: Lab, hosts: HostPool): Promise<void> {
+  await assertUserLimits(hosts, getOuterSandboxLab(lab), hasContainerGuests(lab) ? lab.guests : []);
 }

@@ -1,27 +1,14 @@
 import type { SandboxMachine } from '../../config/lab.ts';
 import { getDefaultHypervisorName } from '../../drivers/index.ts';
 import { HostConnectionPool } from '../../hosts/connection-pool.ts';
-import type { CommandObserver } from '../../hosts/shell-host.ts';
-import {
-  openSshChannel,
-  openSshWithDeadline,
-  getSharedConnectionName,
-  type SshPromptHandler,
-} from '../../hosts/ssh.ts';
+import { openSshChannel, openSshWithDeadline, getSharedConnectionName } from '../../hosts/ssh.ts';
 import type { HostPool, HostReader } from '../../model/host.ts';
 import type { SandboxPaths } from './host/paths.ts';
 import { readRemoteMachine, getLocalMachine, applyDirectoryOverride } from './machines.ts';
-import type { LabSelectionOptions } from '../../labs/find-lab.ts';
 import type { MachineRegistryEntry } from '../../labs/registry.ts';
 import { getSshLogin, parseHostLocation } from '../../labs/host-location.ts';
-
-/** The parts of a session needed to connect to hosts. */
-export interface HostAccessOptions extends Pick<LabSelectionOptions, 'env'> {
-  /** Observes every read and command on a host. */
-  readonly observe?: CommandObserver;
-  /** Lets ssh prompt for a password. By default it never prompts. */
-  readonly terminal?: SshPromptHandler;
-}
+import type { HostAccessOptions } from '../../labs/session.ts';
+import { runThenCloseHosts } from '../run-then-close.ts';
 
 /** The local machine with the default directories. */
 export const localMachineEntry: MachineRegistryEntry = { where: 'sandbox' };
@@ -57,26 +44,6 @@ export async function withMachineConnection<T>(
     const machine = login ? await readRemoteMachine(hosts.host(login.destination), local, login) : getLocalMachine(env);
     return work(hosts, applyDirectoryOverride(machine, directory));
   });
-}
-
-/** Runs `work`, then closes the connections. At the deadline they are closed early, which fails any reads. */
-export async function runThenCloseHosts<T>(
-  hosts: HostPool,
-  deadline: AbortSignal | undefined,
-  work: () => Promise<T>,
-): Promise<T> {
-  let closing: Promise<void> | undefined;
-  const end = () => {
-    hosts.kill();
-    closing = hosts.close();
-  };
-  deadline?.addEventListener('abort', end);
-  try {
-    return await work();
-  } finally {
-    deadline?.removeEventListener('abort', end);
-    await (closing ?? hosts.close());
-  }
 }
 
 /**

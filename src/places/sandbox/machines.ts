@@ -1,33 +1,13 @@
-import { statSync } from 'node:fs';
-import { homedir, machine as localProcessor, userInfo } from 'node:os';
+import { machine as localProcessor } from 'node:os';
 import { join } from 'node:path/posix';
 import { readCpuArchitecture, x86Architecture } from '../../facts/cpu-architecture.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import type { HostReader } from '../../model/host.ts';
-
-/**
- * Returns the current user's home directory. Under `sudo -E`, HOME still belongs to the invoking user, who could
- * not use files that root creates there, so root's home directory is returned instead.
- */
-function getHomeDirectory(): string {
-  const user = userInfo();
-  const owner = statSync(homedir(), { throwIfNoEntry: false })?.uid ?? user.uid;
-  return owner === user.uid ? homedir() : user.homedir;
-}
-
-/** These resolve the `lab` subdirectories according to the XDG Base Directory Specification. */
-const resolveStateHome = (xdgValue: string | undefined, home = getHomeDirectory) =>
-  join(xdgValue || join(home(), '.local/state'), 'lab');
-const resolveCacheHome = (xdgValue: string | undefined, home = getHomeDirectory) =>
-  join(xdgValue || join(home(), '.cache'), 'lab');
+import { resolveCacheHome, resolveStateHome } from '../../labs/user-directories.ts';
 
 /** Each CPU architecture has a separate cache, because different machines may share a home directory. */
 const getArchitectureCache = (processor: string, cache: string) =>
   processor === x86Architecture ? cache : join(cache, processor);
-
-/** Returns the directory that holds a lab's journal, SSH configuration and local sandbox. */
-export const getLabStateDirectory = (lab: string, environment = process.env) =>
-  join(resolveStateHome(environment.XDG_STATE_HOME), lab);
 
 /** Describes the machine that lab is running on. */
 export const getLocalMachine = (environment = process.env): SandboxMachine => ({

@@ -7,12 +7,6 @@ import delegateDirectoryScript from './delegate-directory.sh';
 import shiftImageOwnershipScript from './shift-image-ownership.sh';
 import runInUserNamespaceScript from './run-in-user-namespace.sh';
 
-/**
- * Formats the current lab command line with sudo, for use in hints. src/cli/localize-commands.ts rewrites
- * `sudo lab` to match how the user invokes lab.
- */
-export const formatSudoRerunCommand = () => quoteArgv(['sudo', 'lab', ...process.argv.slice(2)]);
-
 /** Sandbox UIDs range from 0 to 65535. */
 const userCount = 65_536;
 

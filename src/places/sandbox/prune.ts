@@ -11,7 +11,7 @@ import { runOrThrow } from '../../util/run-or-throw.ts';
 import { formatBytes } from '../../util/text.ts';
 import { getSandboxPaths } from './host/paths.ts';
 import { readUsedCacheEntries } from './cache.ts';
-import { readDiskUsage, ignoreFileReadError, readSandboxLabNames } from './labs.ts';
+import { readSandboxDiskUsage, ignoreFileReadError, readSandboxLabNames } from './labs.ts';
 import { removeSandboxDirArgv } from './namespaces.ts';
 import { readRunningSandboxes } from './running-sandboxes.ts';
 import { deduplicateMachines, localMachineEntry, isSameMachine, withMachineConnection } from './machine-connection.ts';
@@ -130,7 +130,7 @@ async function readUnusedEntries(hosts: HostPool, machine: SandboxMachine): Prom
   if (names.length > 0) used.push('kvm-starts-no-kernel');
   const unused = entries.filter((name) => cacheEntryPattern.test(name) && !used.includes(name));
   const paths = unused.map((name) => join(machine.cache, name));
-  const sizes = await readDiskUsage(host, machine, paths);
+  const sizes = await readSandboxDiskUsage(host, machine, paths);
   return paths.map((path) => ({ host: machine.login?.at ?? 'here', path, disk: sizes.get(path) ?? 0 }));
 }
 

@@ -3,8 +3,9 @@ import { quoteShellWord } from '../../util/quote.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { type HostReader, formatHostName } from '../../model/host.ts';
 import { type SandboxPaths, getSandboxPaths } from './host/paths.ts';
-import { isSandboxRootUid, formatSudoRerunCommand } from './namespaces.ts';
+import { isSandboxRootUid } from './namespaces.ts';
 import { readProcFile } from './running-pid.ts';
+import { formatSudoRerunCommand } from '../../labs/session.ts';
 
 /** A lab's first sandbox host, found through its process even if its directory is deleted or owned by root. */
 export interface RunningSandbox {

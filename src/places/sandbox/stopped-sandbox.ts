@@ -1,15 +1,15 @@
 import { CommandLostError, LabError, readIfReachable } from '../../model/errors.ts';
 import { listSandboxHosts } from './host/paths.ts';
 import { readRunningPid } from './running-pid.ts';
-import type { LookupContext } from '../../labs/lab-not-found.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
+import type { LabContext } from '../../labs/context.ts';
 
 /**
  * Returns the error to report in place of `error`. A command that was lost together with its sandbox has ended, so the
  * user need not look for it.
  */
 export async function explainErrorIfSandboxStopped(
-  { session, lab, hosts }: Omit<LookupContext, 'sandbox'>,
+  { session, lab, hosts }: Pick<LabContext, 'session' | 'lab' | 'hosts'>,
   error: unknown,
 ): Promise<unknown> {
   if (!lab.machine || !(error instanceof CommandLostError) || error.host === lab.machine.name) return error;

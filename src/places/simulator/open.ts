@@ -1,6 +1,5 @@
 import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { getHostPaths } from '../../config/paths.ts';
-import { parseYamlSource } from '../../config/yaml-source.ts';
 import type { CommandObserver } from '../../hosts/shell-host.ts';
 import { SimulatedHosts } from './hosts.ts';
 import { assertNoSymlinkEntries } from './symlink-guard.ts';
@@ -28,7 +27,7 @@ export async function openSimulatedHosts(
 export function getSeedOptions(lab: Lab): SeedOptions {
   const { made, bridge, prefix, name } = lab.network;
   const hostname = lab.dom0Cluster === 'none' ? undefined : lab.dom0Cluster.node;
-  const source = parseYamlSource(lab.source, 'lab.yaml');
+  const source = lab.getFile().yaml;
   const hasSubnet = source.has(['network', 'subnet']) || source.has(['networks', name, 'subnet']);
   const hasOwnLan = lab.hypervisor === 'xen' && !hasSubnet;
   return {

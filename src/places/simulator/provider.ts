@@ -1,9 +1,20 @@
-import { getDefaultHypervisorName } from '../../drivers/index.ts';
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { getDefaultHypervisorName, getDrivers } from '../../drivers/index.ts';
 import { parseDom0State, readXenToolstack } from '../../facts/dom0.ts';
 import type { Lab } from '../../config/lab.ts';
-import { LabError } from '../../model/errors.ts';
+import { LabError, getErrorMessage } from '../../model/errors.ts';
 import { parseHostLocation } from '../../labs/host-location.ts';
-import type { HostProvider } from '../../labs/place.ts';
+import { getHostPaths } from '../../config/paths.ts';
+import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
+import { getCookbookDirectory, getCookbookFile, getCookbookHost } from '../../labs/cookbook.ts';
+import { loadLabConfig } from '../../labs/lab-file.ts';
+import type { ListedLab } from '../../labs/list.ts';
+import type { PlaceProvider } from '../../labs/place.ts';
+import { listApprovalAndSshPaths } from '../../labs/registry.ts';
+import type { HostAccessOptions } from '../../labs/session.ts';
+import { assertNeedsNoSandbox, createExistingHostsPlace, removeFromHosts } from '../existing-hosts.ts';
 
 /** Loads the simulator on demand because it is large. */
 const loadSimulator = () => import('#simulator');
@@ -11,28 +22,20 @@ const loadSimulator = () => import('#simulator');
 /** Returns DIR from `--host simulated:DIR`. Never empty in practice, as only simulated hosts use this provider. */
 function getSimulatorDirectory({ firstHost: host }: Lab): string {
   const where = parseHostLocation(host.at, host.name);
-  return where.is === 'simulated' ? where.directory : '';
-}
-
-/** Whether a `--host` value names a simulated host that already exists. Opening one that does not would create it. */
-export async function isExistingSimulatedHost(at: string | undefined): Promise<boolean> {
-  const where = parseHostLocation(at, '--host');
-  return where.is === 'simulated' && (await loadSimulator()).readXenCapabilities(where.directory) !== undefined;
+  return where.is === 'directory' ? where.directory : '';
 }
 
 /** No sandbox has xm, so a simulated xm dom0 gets the same checks as the user's own. */
-// eslint-disable-next-line no-restricted-syntax -- see above
 const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { usersHosts: true as const } : {});
 
 /** Provides a simulated host whose state is stored in a directory: `--host simulated:DIR`. */
-export const simulatedHostProvider: HostProvider = {
-  async find(lab) {
+export const provider: PlaceProvider = {
+  async discover(lab) {
     const { openSimulatedHosts, readXenCapabilities } = await loadSimulator();
     const capabilities = readXenCapabilities(getSimulatorDirectory(lab));
     // A new simulated host is created with whichever hypervisor lab.yaml requires.
     if (capabilities === undefined) return { ...getOwnership(lab.toolstack), unreachableHosts: new Map() };
     const { hosts } = await openSimulatedHosts(getSimulatorDirectory(lab), lab);
-    // eslint-disable-next-line no-restricted-syntax -- the simulator always knows its host by this name
     const toolstack = await readXenToolstack(hosts.host('dom0'));
     return {
       ...getOwnership(toolstack),
@@ -41,9 +44,46 @@ export const simulatedHostProvider: HostProvider = {
       unreachableHosts: new Map(),
     };
   },
-  open: async (lab, { observe }) =>
-    (await loadSimulator()).openSimulatedHosts(getSimulatorDirectory(lab), lab, observe),
-  buildProxyCommand() {
-    throw new LabError('simulated guests are not reachable over SSH');
+  async open(lab, session) {
+    assertNeedsNoSandbox(lab, session);
+    const { openSimulatedHosts } = await loadSimulator();
+    const connections = await openSimulatedHosts(getSimulatorDirectory(lab), lab, session.observe);
+    return {
+      ...createExistingHostsPlace(lab, session, connections),
+      capabilities: { hasRealGuests: false, ownsHosts: false },
+      timeoutScale: async () => 1,
+      // Simulated time advances with each read, so there is no need to sleep between polls.
+      pause: 1,
+      // Without a registry entry, later commands cannot mistake this for the real lab.
+      register: async () => {},
+      buildProxyCommand: () => Promise.reject(new LabError('simulated guests are not reachable over SSH')),
+      async remove(context, options) {
+        await removeFromHosts(context, options);
+        if (options.dryRun) return;
+        for (const path of listApprovalAndSshPaths(context.journal.path))
+          await rm(path, { force: true, recursive: true });
+      },
+    };
   },
+  listLabs: async (access) => ({ labs: await readSimulatedCookbookLab(access), others: [] }),
 };
+
+/** Reads the simulated cookbook lab, which has no registry entry. Returns an empty array if it does not exist. */
+async function readSimulatedCookbookLab({ env }: HostAccessOptions): Promise<readonly ListedLab[]> {
+  const directory = getCookbookDirectory(env);
+  // Avoid loading the simulator, which is large and would create a missing host.
+  if (!existsSync(join(directory, 'state.json'))) return [];
+  const host = getCookbookHost(env);
+  const lab = loadLabConfig({ file: getCookbookFile(), host, env });
+  const row = { name: lab.name, guests: lab.guests.length, hypervisor: lab.hypervisor, host, simulated: true } as const;
+  try {
+    const { hosts } = await (await loadSimulator()).openSimulatedHosts(directory, lab);
+    const dom0 = hosts.host(lab.firstHost.name);
+    if (!(await dom0.stat(getHostPaths(lab).state))) return [];
+    const states = await Promise.all(lab.guests.map((guest) => getDrivers(lab).hypervisor.readState(dom0, guest)));
+    return [{ ...row, state: states.some(isDomainAlive) ? 'running' : 'off' }];
+  } catch (error) {
+    // A damaged simulation must not hide the real labs.
+    return [{ ...row, state: 'unknown', why: `cannot read ${directory}: ${getErrorMessage(error)}` }];
+  }
+}

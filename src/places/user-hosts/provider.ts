@@ -3,20 +3,24 @@ import { getDefaultHypervisorName } from '../../drivers/index.ts';
 import { readDom0State, readXenToolstack } from '../../facts/dom0.ts';
 import { readNonRootUserName } from '../../facts/machine.ts';
 import { type HostChannel, localChannel } from '../../hosts/channel.ts';
-import { openSshChannel, buildJumpProxyCommand, getSharedConnectionName } from '../../hosts/ssh.ts';
+import { openSshChannel, getSharedConnectionName } from '../../hosts/ssh.ts';
 import { getSshLogin, parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
-import { LabError } from '../../model/errors.ts';
+import { LabError, invalidInput } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
-import { formatSudoRerunCommand } from '../sandbox/namespaces.ts';
-import type { Session } from '../../labs/session.ts';
-import { createLabConnections, type HostProvider } from '../../labs/place.ts';
+import { formatSudoRerunCommand, type Session } from '../../labs/session.ts';
+import { createLabConnections } from '../lab-connections.ts';
+import { getLabFilePath } from '../../labs/find-lab.ts';
+import type { LabConnections, PlaceProvider } from '../../labs/place.ts';
+import { assertNeedsNoSandbox, createExistingHostsPlace } from '../existing-hosts.ts';
+import { listLabsOnUserHosts } from './list.ts';
 
 const getLocation = ({ at, name }: LabHost) => parseHostLocation(at, name);
 
 /** Provides the user's existing hosts: this machine, or servers reached over SSH. */
-export const userHostProvider: HostProvider = {
-  async find(lab, session) {
-    const { hosts } = await userHostProvider.open(lab, session);
+export const provider: PlaceProvider = {
+  async discover(lab, session) {
+    if (getLocation(lab.firstHost).is === 'ssh' && !(await hasDom0Hosts(lab, session))) return undefined;
+    const { hosts } = connect(lab, session);
     const unreachableHosts = new Map<HostName, LabError>();
     const read = async (labHost: LabHost) => {
       const host = hosts.host(labHost.name);
@@ -42,22 +46,32 @@ export const userHostProvider: HostProvider = {
       unreachableHosts,
     };
   },
-  open(lab, session) {
-    const hosts = new Map(lab.hosts.map((host) => [host.name, () => openChannel(host, session)]));
-    return createLabConnections({ hosts }, lab, session);
+  open(lab, session, { hasDom0 }) {
+    // Never use libvirt on a dom0. On Debian, starting libvirtd makes systemd stop xendomains, which then suspends
+    // all of the host's guests to disk. A single virsh call is enough to trigger this.
+    if (hasDom0 && lab.hypervisor !== getDefaultHypervisorName(true))
+      throw invalidInput(
+        session.hypervisor ? '--hypervisor' : getLabFilePath(session.chosen),
+        `cannot use the "${lab.hypervisor}" hypervisor because the host is a Xen dom0`,
+        'to create the guests in a sandbox instead, run: lab up --host sandbox',
+      );
+    assertNeedsNoSandbox(lab, session);
+    return createExistingHostsPlace(lab, session, connect(lab, session));
   },
-  buildProxyCommand(_, host) {
-    const login = getSshLogin(getLocation(host));
-    return login && buildJumpProxyCommand(login);
-  },
+  listLabs: listLabsOnUserHosts,
 };
+
+function connect(lab: Lab, session: Session): LabConnections {
+  const hosts = new Map(lab.hosts.map((host) => [host.name, () => openChannel(host, session)]));
+  return createLabConnections({ hosts }, lab, session);
+}
 
 /**
  * Whether the lab's hosts are Xen dom0s, judging by the first to respond.
  * @throws LabError if none responds
  */
-export async function hasDom0Hosts(lab: Lab, session: Session): Promise<boolean> {
-  const { hosts } = await userHostProvider.open(lab, session);
+async function hasDom0Hosts(lab: Lab, session: Session): Promise<boolean> {
+  const { hosts } = connect(lab, session);
   const read = ({ name }: LabHost) => readDom0State(hosts.host(name));
   try {
     return (await Promise.any(lab.hosts.map(read))) !== 'no dom0';
@@ -89,7 +103,3 @@ function createNotRootError(user: string, labHost: LabHost): LabError {
     `use --host ${rootUrl}; if root login over SSH is disabled, run lab with sudo directly on ${host}`,
   );
 }
-
-/** Lists the names of the shared SSH connections to a lab's hosts. */
-export const listSharedConnectionNames = ({ hosts }: Lab) =>
-  hosts.flatMap((host) => getSshLogin(getLocation(host)) ?? []).map(getSharedConnectionName);

@@ -9,9 +9,9 @@ import { planFileFetch } from './fetch-file.ts';
 import { type DebianImageSpec, planDebianBootstrap, typicalRootfsBytes } from './debian-image.ts';
 import { createExt4ImageArgv } from './disk-image.ts';
 import { readOwnershipXattr, type OwningLab, planFileAdoption } from '../ownership.ts';
-import type { OciImageSpec } from '../../places/sandbox/oci/index.ts';
 import { task } from '../task.ts';
 import { createIncompleteFileError, formatRecreateHint, readOsDiskDefect } from '../incomplete-files.ts';
+import type { OciSource } from '../../config/oci.ts';
 
 /** The file inside an image that records what was installed. An image without it is incomplete. */
 export const imageMarkerPath = '/etc/cluster-lab-image';
@@ -160,4 +160,12 @@ function planBuild({
       $`rm -rf --one-file-system ${work}`,
     ]),
   ];
+}
+
+/** An OCI image and the customisations to apply on top of it. */
+export interface OciImageSpec {
+  readonly source: OciSource;
+  readonly files: DebianImageSpec['files'];
+  /** Units that must not start at boot, as regular expressions. */
+  readonly disabledUnits: readonly string[];
 }

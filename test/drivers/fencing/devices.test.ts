@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { renderFencingCibConfig } from '../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
-import { diagnoseFenceDevice } from '../../../src/drivers/fencing/fencing-driver.ts';
+import { diagnoseFenceDevice, formatFenceCommand } from '../../../src/drivers/fencing/fencing-driver.ts';
 import { getDrivers, listFencingDrivers } from '../../../src/drivers/index.ts';
-import { createLabResolver, parseLab } from '../../../src/labs/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { Guest } from '../../../src/config/lab.ts';
 import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
-import { formatFenceCommand } from '../../../src/drivers/fencing/fencing-driver.ts';
+import { createResolver } from '../../lab-resolver.ts';
 
 const guests = 'guests: {molly: {}, frederick: {}}\n';
 const buildLab = (fencing: string) => parseLab(`${guests}hypervisor: kvm\nfencing: {${fencing}}`, 'lab.yaml');
@@ -108,7 +108,7 @@ test('a guest cannot use a fence device’s address', () => {
 });
 
 test('rejects single-host power devices in a two-host lab', () => {
-  const resolveLab = createLabResolver(`${guests}hypervisor: kvm\nfencing: {device: pdu}`, 'lab.yaml');
+  const resolveLab = createResolver(`${guests}hypervisor: kvm\nfencing: {device: pdu}`, 'lab.yaml');
   expect(() => resolveLab({ machine: getLocalMachine(), hosts: 2 })).toThrow(
     /"pdu" is not supported in a multi-host lab/,
   );

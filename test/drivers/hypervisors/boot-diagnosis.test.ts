@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { getDrivers } from '../../../src/drivers/index.ts';
-import { createLabResolver } from '../../../src/labs/parse-lab.ts';
 import type { Guest } from '../../../src/config/lab.ts';
 import { $ } from '../../../src/model/change.ts';
 import type { Argv, HostReader } from '../../../src/model/host.ts';
+import { createResolver } from '../../lab-resolver.ts';
 
 test('diagnoses a boot failure on the host that is running the guest', async () => {
   const text = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu+ssh://root@rei/system}
 guests: {molly: {}, frederick: {host: rei}}
 network: {bridge: br0}
 `;
-  const lab = createLabResolver(text, 'lab.yaml', 'kvm')();
+  const lab = createResolver(text, 'lab.yaml', 'kvm')();
   const { hypervisor, system } = getDrivers(lab);
   const step = hypervisor.boot(lab, lab.guests[1] as Guest, system, $`start`);
   /** frederick is running on rei, which is low on memory and holds its console log. */
@@ -37,7 +37,7 @@ network: {bridge: br0}
 });
 
 test('diagnoses a container’s boot failure from its systemd', async () => {
-  const lab = createLabResolver('hypervisor: container\nguests: [molly, frederick]', 'lab.yaml')();
+  const lab = createResolver('hypervisor: container\nguests: [molly, frederick]', 'lab.yaml')();
   const { hypervisor, system } = getDrivers(lab);
   const step = hypervisor.boot(lab, lab.guests[0] as Guest, system, $`start`);
   const outputs = { 'list --all': ' Id\n-----\n 3  molly  running\n', ActiveState: 'failed', ExecMainStatus: '255' };

@@ -51,10 +51,9 @@ function stubScenarios(outcomes: Readonly<Record<string, Error | false>> = {}) {
 
 /** Gives a run one worker cluster, which cannot be cloned. */
 function loseWorker(run: CheckRun): void {
-  const fullDisk = { run: () => Promise.reject(new LabError('no space left on device')) };
-  const sandbox = { state: '/nonexistent', machine: { name: 'local' } };
-  Object.assign(run.tested.context, { session: {}, sandbox, hosts: { host: () => fullDisk } });
-  vi.spyOn(workerCount, 'selectWorkerClusters').mockResolvedValue([{ sandbox } as WorkerCluster]);
+  const cloning = { clone: () => Promise.reject(new LabError('no space left on device')) };
+  Object.assign(run.tested.context, { session: {}, place: { capabilities: { workers: { cloning } } } });
+  vi.spyOn(workerCount, 'selectWorkerClusters').mockResolvedValue([{ directory: '/nonexistent' } as WorkerCluster]);
 }
 
 afterEach(() => vi.restoreAllMocks());

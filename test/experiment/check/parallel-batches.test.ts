@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
-import type { LabContext } from '../../../src/labs/open.ts';
 import { groupIntoBatches } from '../../../src/experiment/check/batch-queue.ts';
 import { createOrderedListenerFactory } from '../../../src/experiment/check/ordered-listener.ts';
 import { computeClusterCount, listPossibleWorkers } from '../../../src/experiment/check/worker-count.ts';
-import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
 import type { ClusterService } from '../../../src/experiment/clusters/services.ts';
 import { listScenarioTargets } from '../../../src/experiment/check/cluster-scenario-runner.ts';
 import type { CheckRun, CheckInfoEvent } from '../../../src/experiment/check/check-run.ts';
 import { clusterScenarios } from '../../../src/experiment/check/scenarios/cluster.ts';
 import { serviceScenarios } from '../../../src/experiment/check/scenarios/service.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
+import { createSandboxPlace } from '../../../src/places/sandbox/place.ts';
 
 describe('parallel work', () => {
   function createListeners() {
@@ -74,7 +74,7 @@ test.for([
 describe('worker clusters', () => {
   function fakeSandboxContext(yaml: string): LabContext {
     const lab = parseLab(`guests: 2\n${yaml}`, 'lab.yaml');
-    return { lab, sandbox: getSandboxPaths(lab.name), session: {} } as LabContext;
+    return { lab, place: createSandboxPlace(lab, {} as never, {} as never), session: {} } as LabContext;
   }
 
   test('are rejected for VMs, with a reason', () => {

@@ -1,10 +1,11 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as up from '../../../src/api/up.ts';
-import type { LabContext } from '../../../src/labs/open.ts';
 import { openTestedCluster, startLab } from '../../../src/experiment/check/start-lab.ts';
 import { ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
 import { InterruptedError, invalidInput, LabError, RunFailedError } from '../../../src/model/errors.ts';
 import { stepIds } from '../../../src/model/ids.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
+import { places } from '../../../src/places/index.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -13,7 +14,7 @@ const createUpError = (fields: Partial<RunFailedError>) => Object.assign(new Run
 describe('when lab up fails', () => {
   const startLabFailingWith = (error: Error) => {
     vi.spyOn(up, 'provisionLab').mockRejectedValue(error);
-    return startLab({});
+    return startLab({ places });
   };
 
   test('a failed step is kept for diagnosis', async () => {

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/labs/open.ts';
 import * as labNotFound from '../../../src/labs/lab-not-found.ts';
 import * as drivers from '../../../src/drivers/index.ts';
 import { endFaults } from '../../../src/experiment/faults/end.ts';
 import * as faults from '../../../src/experiment/faults/inject.ts';
 import { InterruptedError } from '../../../src/model/errors.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {

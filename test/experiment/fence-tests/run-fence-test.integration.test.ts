@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { withLabContext } from '../../../src/labs/open.ts';
 import type { ClusterView } from '../../../src/drivers/clusters/view.ts';
-import { createLabResolver } from '../../../src/labs/parse-lab.ts';
 import { selectFenceScenario, type FenceScenarioOptions } from '../../../src/experiment/fence-tests/select-scenario.ts';
 import { runFenceExperiment } from '../../../src/experiment/fence-tests/run-fence-test.ts';
 import { FenceTestObserver } from '../../../src/experiment/fence-tests/fence-test-observer.ts';
@@ -12,6 +11,8 @@ import { filterLabToNodes } from '../../../src/config/nodes.ts';
 import type { Host } from '../../../src/model/host.ts';
 import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
 import { createRunningLabCopy } from '../../cli/process.ts';
+import { createResolver } from '../../lab-resolver.ts';
+import { places } from '../../../src/places/index.ts';
 
 /** The cluster's reaction to the fault. */
 interface Reaction {
@@ -34,7 +35,7 @@ async function runFirstHalf(
   onProgress: (message: string) => void = () => {},
 ): Promise<string> {
   const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${rings}`;
-  const lab = filterLabToNodes(createLabResolver(text, 'lab.yaml')({ machine: getLocalMachine() }));
+  const lab = filterLabToNodes(createResolver(text, 'lab.yaml')({ machine: getLocalMachine() }));
   const scenario = selectFenceScenario(lab, options);
   let isInjected = false;
   const host: Partial<Host> = {
@@ -127,7 +128,7 @@ async function runSimulatedFenceTest(
   const originalCwd = process.cwd();
   process.chdir(cwd);
   onTestFinished(() => process.chdir(originalCwd));
-  const summary = await withLabContext({ host: 'simulated:world' }, (context) => {
+  const summary = await withLabContext({ host: 'simulated:world', places }, (context) => {
     const lab = filterLabToNodes(context.lab);
     const scenario = selectFenceScenario(lab, { real: 'frederick' });
     const observer = new FenceTestObserver(lab, scenario.survivor, (name) => context.hosts.host(name));

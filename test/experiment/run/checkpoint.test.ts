@@ -3,7 +3,8 @@ import { LabCheckpoint } from '../../../src/experiment/run/checkpoint.ts';
 import { SavedState, UnhealthyAfterRestoreError } from '../../../src/experiment/run/saved-state.ts';
 import { HistoryRecorder } from '../../../src/experiment/run/history-recorder.ts';
 import { LabError } from '../../../src/model/errors.ts';
-import { type ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
+import type { ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
+import { places } from '../../../src/places/index.ts';
 
 test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: string; isRemoved: boolean }>([
   { outcome: 'succeeds', error: undefined, wasHealthy: true, message: undefined, isRemoved: true },
@@ -31,7 +32,7 @@ test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: str
 ])(
   'after a restore that $outcome, the snapshot is removed: $isRemoved',
   async ({ error, wasHealthy, message, isRemoved }) => {
-    const saved = new SavedState({}, 'check-1');
+    const saved = new SavedState({ places }, 'check-1');
     const checkpoint = new LabCheckpoint({ forCleanup: () => ({}) } as unknown as ClusterUnderTest, saved);
     vi.spyOn(checkpoint, 'restore').mockImplementation(() => (error ? Promise.reject(error) : Promise.resolve()));
     const remove = vi.spyOn(saved, 'remove').mockResolvedValue();
@@ -66,7 +67,12 @@ test.for([
     firstNode: { run },
   } as unknown as ClusterUnderTest;
 
-  await new LabCheckpoint(tested, new SavedState({}, 'check-1'), given.wasHealthy, 4000).awaitRecoveryFromPause();
+  await new LabCheckpoint(
+    tested,
+    new SavedState({ places }, 'check-1'),
+    given.wasHealthy,
+    4000,
+  ).awaitRecoveryFromPause();
 
   expect(wait.mock.calls).toEqual(given.waits ? [[{ steadyMs: 8000 }]] : []);
   expect(run).toHaveBeenCalledTimes(given.clears ? 1 : 0);

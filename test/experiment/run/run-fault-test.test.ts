@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/labs/open.ts';
 import type { ClusterView } from '../../../src/drivers/clusters/view.ts';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
@@ -12,6 +11,7 @@ import { createTempDirectory } from '../../cli/process.ts';
 import { readOperation, writeOperation } from '../client-operations.ts';
 import { buildClusterSample, type ScriptedState } from '../verdict/scripted-history.ts';
 import type { RequestSource } from '../../../src/experiment/clients/request-source.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
 
 /** Fakes a cluster that has no resources and is always healthy. */
 function fakeHealthyCluster(): ClusterUnderTest {

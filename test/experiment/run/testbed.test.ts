@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { LabContext } from '../../../src/labs/open.ts';
 import { getDrivers } from '../../../src/drivers/index.ts';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { warnIfEmulated } from '../../../src/experiment/run/testbed.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
 
 test.for([
   { accelerator: 'emulation', isEmulated: true },

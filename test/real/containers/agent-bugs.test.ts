@@ -10,6 +10,7 @@ import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { environment } from '../lab.ts';
 import { FaultyLab } from './faulty/faulty-lab.ts';
 import { dbBugs, webBugs } from './faulty/bugs.ts';
+import { places } from '../../../src/places/index.ts';
 
 /*
  * The agent scenarios must detect every bug in the `faulty` agent. The agent runs in a real guest while the cluster
@@ -71,7 +72,7 @@ describe.for([
 
   /** Runs a scenario with a bug injected, cleans up with the correct agent and returns the verdict. */
   const runScenario = (name: string, bug = '') =>
-    withLabContext({ file: join(lab.directory, 'lab.yaml'), env: environment }, async (context) => {
+    withLabContext({ file: join(lab.directory, 'lab.yaml'), env: environment, places }, async (context) => {
       const scenario = assertDefined(agentScenarios[name], 'the scenario');
       const { agent: invocation } = assertDefined(
         (await ClusterUnderTest.open(context, 'test')).resources[0]?.primitives[0],

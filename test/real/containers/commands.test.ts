@@ -1,9 +1,11 @@
 import { execa } from 'execa';
 import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
-import { type LabContext, openLabContext } from '../../../src/labs/open.ts';
+import { openLabContext } from '../../../src/labs/open.ts';
 import { ShellHost } from '../../../src/hosts/shell-host.ts';
 import { describeChannelConformance } from '../../hosts/conformance.ts';
 import { createProject } from '../project.ts';
+import type { LabContext } from '../../../src/labs/context.ts';
+import { places } from '../../../src/places/index.ts';
 
 /* How commands end in a sandbox and in its guest, first through `Host.run` and then through `lab up`. */
 
@@ -16,7 +18,7 @@ beforeAll(async () => {
   writeLab({});
   await project.lab('up');
   const env = { ...process.env, XDG_STATE_HOME: project.path('state') };
-  context = await openLabContext({ file: project.path('lab.yaml'), env });
+  context = await openLabContext({ file: project.path('lab.yaml'), env, places });
 });
 afterAll(async () => {
   await project.start('destroy', '--yes');

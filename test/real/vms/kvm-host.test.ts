@@ -1,9 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { buildUpChapters, openLabContext } from '../../../src/labs/open.ts';
+import { openLabContext } from '../../../src/labs/open.ts';
 import { executeRun } from '../../../src/engine/scheduler.ts';
 import type { Failure } from '../../../src/model/event.ts';
 import { noCluster, expectSuccess, parseSteps, parseSummary } from '../lab.ts';
 import { destroyHost, env, createHost, onHost, snapshotKvmHost, createRemoteLab } from './kvm-host.ts';
+import { buildUpChapters } from '../../../src/api/up-chapters.ts';
+import { places } from '../../../src/places/index.ts';
 
 /* `lab up --host qemu+ssh://…/system` on a shared KVM host. The tests build on each other. */
 
@@ -241,7 +243,7 @@ describe('a KVM host with unmanaged domains and networks', () => {
 /** Runs the step that boots a guest, with a timeout of 0 instead of four minutes. */
 async function bootWithoutWaiting(guest: string): Promise<readonly Failure[]> {
   for (const name of ['PATH', 'XDG_STATE_HOME', 'TMPDIR'] as const) vi.stubEnv(name, env[name]);
-  const context = await openLabContext({ file });
+  const context = await openLabContext({ file, places });
   const { hosts, journal } = context;
   const failures: Failure[] = [];
   await executeRun({

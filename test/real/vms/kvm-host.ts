@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { getLabStateDirectory } from '../../../src/places/sandbox/machines.ts';
 import { noCluster, directory as parent, type CliResult, environment, expectSuccess, lab as run } from '../lab.ts';
 import { runScript } from '../shell.ts';
+import { getLabStateDirectory } from '../../../src/labs/user-directories.ts';
 
 /*
  * A KVM host with existing unmanaged domains, networks, a bridge, firewall rules and a fence_virtd.

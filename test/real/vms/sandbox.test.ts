@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { buildUpChapters, withLabContext } from '../../../src/labs/open.ts';
+import { withLabContext } from '../../../src/labs/open.ts';
 import { runChapters } from '../../../src/api/run-chapters.ts';
 import { countRoundTrips } from '../../hosts/round-trips.ts';
 import { hasHardwareKvm } from '../hardware-kvm.ts';
@@ -26,6 +26,8 @@ import {
   logDuration,
 } from '../lab.ts';
 import { defineFaultTests } from './faults.ts';
+import { buildUpChapters } from '../../../src/api/up-chapters.ts';
+import { places } from '../../../src/places/index.ts';
 
 const up = ['up', '--yes', '--file', file];
 const { domainFiles } = spec.firstHost;
@@ -127,7 +129,7 @@ describe('a lab in the sandbox', () => {
     const run = await expectNothingToDo();
     logDuration('no-op up', run);
     const roundTrips = countRoundTrips();
-    await withLabContext({ file, env: environment }, async (context) => {
+    await withLabContext({ file, env: environment, places }, async (context) => {
       await runChapters(context, buildUpChapters(context), { command: 'lab up' });
     });
     for (const guest of ['molly', 'frederick']) expect([1, 2, 3, 4]).toContain(roundTrips(guest));

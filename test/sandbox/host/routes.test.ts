@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLabResolver, parseLab } from '../../../src/labs/parse-lab.ts';
+import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { Argv, HostReader } from '../../../src/model/host.ts';
 import {
   resolveBlockedRoutes,
@@ -7,6 +7,7 @@ import {
   planRouteChanges,
   readSandboxRoutes,
 } from '../../../src/places/sandbox/host/routes.ts';
+import { createResolver } from '../../lab-resolver.ts';
 
 const yaml = (extraYaml: string) => `hypervisor: kvm\nguests: {molly: {}}\n${extraYaml}`;
 const createLab = (extraYaml = '') => parseLab(yaml(extraYaml), 'lab.yaml');
@@ -73,6 +74,6 @@ test('a lan value that cannot be enforced is rejected', () => {
   expect(() => parseLab('hypervisor: xen\nguests: {molly: {}}\nnetwork: {lan: true}', 'lab.yaml')).toThrow(
     'lan: cannot be enabled with Xen',
   );
-  const resolveLab = createLabResolver(yaml('network: {lan: false}'), 'lab.yaml');
+  const resolveLab = createResolver(yaml('network: {lan: false}'), 'lab.yaml');
   expect(() => resolveLab({ usersHosts: true })).toThrow(/^lab\.yaml:3:16: .* only in a sandbox/);
 });

@@ -1,4 +1,3 @@
-import type { LabContext } from '../../../labs/open.ts';
 import { assertNotInterrupted } from '../../../labs/session.ts';
 import { type OcfAction, ocfExitCodes, type ResourceAgent } from '../../clusters/inspection.ts';
 import { isExpectedFailure, LabError } from '../../../model/errors.ts';
@@ -12,6 +11,7 @@ import type { SubreaperCallResult, GuestProcess, Subreaper } from './subreaper.t
 import guestState from './guest-state.sh';
 import { isSleepProcess, describeLeftoverProcesses } from './processes.ts';
 import { getObserverTimeoutScale } from '../../observer/dedicated-shell.ts';
+import type { LabContext } from '../../../labs/context.ts';
 
 /** An agent violated a rule. This ends the scenario, and the next one starts from a clean state. */
 export class AgentViolationError extends LabError {

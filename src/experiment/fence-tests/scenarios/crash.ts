@@ -1,9 +1,10 @@
 import { faultsByName } from '../../faults/all.ts';
 import type { HostCommand } from '../../faults/commands.ts';
 import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
-import { appendLabSelectionFlags, type Session } from '../../../labs/session.ts';
+import { appendLabSelectionFlags } from '../../../labs/session.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-outcome.ts';
+import type { LabSelector } from '../../../labs/find-lab.ts';
 
 /** Maps each `--by` value to the fault that it injects. */
 export const faultNameByCrashMethod = { panic: 'panic', pause: 'pause', destroy: 'power' } as const;
@@ -16,7 +17,7 @@ export function createCrashScenario(
   lab: Lab,
   guest: string,
   method: keyof typeof faultNameByCrashMethod,
-  session: Session,
+  session: LabSelector,
 ): FenceScenario {
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const fault = faultsByName[faultNameByCrashMethod[method]];

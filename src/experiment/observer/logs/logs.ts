@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Guest, hasContainerGuests, scopeLabToHost } from '../../../config/lab.ts';
-import type { LabContext } from '../../../labs/open.ts';
 import { assertGuestResponds, createDoctorReaders } from '../../../api/diagnosis/diagnose-run.ts';
 import { catchLabError } from '../../../drivers/checks/check.ts';
 import { getDrivers } from '../../../drivers/index.ts';
@@ -17,6 +16,7 @@ import serverLogsScript from './server-logs.sh';
 import { registerCibSecrets } from '../../../formats/xml.ts';
 import { assertExited } from '../../../util/run-or-throw.ts';
 import { escapeControlCharacters } from '../../../util/text.ts';
+import type { LabContext } from '../../../labs/context.ts';
 
 /* Collects guest and host logs for `lab logs` and for failure reports. */
 

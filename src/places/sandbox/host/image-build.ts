@@ -3,11 +3,12 @@ import type { Lab, SandboxMachine } from '../../../config/lab.ts';
 import type { HostReader } from '../../../model/host.ts';
 import type { RecipeBuilder } from '../../../steps/chapter.ts';
 import { type ImageBuildSpec, ensureCachedImage, ensureImageUploaded, type ImageLocations } from '../cached-image.ts';
-import { getLabStateDirectory, getLocalMachine } from '../machines.ts';
+import { getLocalMachine } from '../machines.ts';
 import { type GuestImageSpec, createGuestBuildSpec, createPackageLayerSpec } from './images.ts';
 import { listSandboxHosts, type SandboxPaths } from './paths.ts';
 import { hasContainerRootfs } from './container-rootfs.ts';
 import { formatTruncatedList } from '../../../util/text.ts';
+import { getLabStateDirectory } from '../../../labs/user-directories.ts';
 
 /** Creates an `isUsed` callback that treats an image as in use once `path` exists. */
 export const createPathExistsProbe = (path: string) => async (host: HostReader) =>

@@ -7,7 +7,7 @@ import {
   type DebianImageSpec,
   planDebianBootstrap,
 } from '../../../steps/images/debian-image.ts';
-import { fetchOciImageCommand, type OciImageSpec, computeOciCacheKey, planOciImageUnpack } from '../oci/index.ts';
+import { fetchOciImageCommand, computeOciCacheKey, planOciImageUnpack } from '../oci/index.ts';
 import { planExt4Image, computeImageCacheKey, type SharedRootfsPaths } from '../../../steps/images/disk-image.ts';
 import { type ImageBuildSpec, getCachedImageName } from '../cached-image.ts';
 import runInLayerScript from './run-in-layer.sh';
@@ -17,6 +17,7 @@ import { inUserNamespaceArgv, chownToSandboxArgvs } from '../namespaces.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import type { Argv } from '../../../model/host.ts';
 import { describeCommand, sh } from '../../../model/sh.ts';
+import type { OciImageSpec } from '../../../steps/images/install-image.ts';
 
 /** libvirt's qemu.conf. QEMU runs as the sandbox's root user, because its other users cannot open /dev/kvm. */
 const qemuConfig = 'user = "root"\ngroup = "root"\nnamespaces = []\ncgroup_controllers = []\nremember_owner = 0\n';

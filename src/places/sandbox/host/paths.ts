@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path/posix';
 import type { Lab, SandboxMachine } from '../../../config/lab.ts';
 import type { HostName, HostReader } from '../../../model/host.ts';
 import { getLocalMachine } from '../machines.ts';
+import { localCreatorFileName } from '../../../labs/creator-file.ts';
 
 /** Returns the paths of a lab's first sandbox host. */
 export const getSandboxPaths = (lab: string, machine = getLocalMachine()) =>
@@ -131,3 +132,6 @@ export async function isSandboxPartlyDeleted(host: HostReader, first: SandboxPat
   const has = (path: string) => names.includes(basename(path));
   return has(first.systems) && (has(first.changes) || has(first.images)) && !has(first.host);
 }
+
+/** Returns the path of a sandbox's creator file. It is outside the sandbox directory, which other UIDs may own. */
+export const sandboxCreatorFilePath = ({ state }: SandboxPaths): string => join(dirname(state), localCreatorFileName);

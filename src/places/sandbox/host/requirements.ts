@@ -6,10 +6,10 @@ import { type Argv, type Host, type HostReader, formatHostName } from '../../../
 import { decodeText } from '../../../model/change.ts';
 import type { UnmetRequirement } from '../../../steps/task.ts';
 import { buildPackageInstallHint } from '../../../steps/packages.ts';
-import { formatSudoRerunCommand } from '../namespaces.ts';
 import { readUserNamespaceHint } from './allow-namespaces.ts';
 import { type SandboxPaths, listSandboxHosts } from './paths.ts';
 import { findNearestExistingPath, runSandboxPreflight } from './preflight.ts';
+import { formatSudoRerunCommand } from '../../../labs/session.ts';
 
 /** The memory that a sandbox host needs in addition to its guests. */
 const overheadMiB = 256;

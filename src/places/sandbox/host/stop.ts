@@ -7,12 +7,13 @@ import { sh } from '../../../model/sh.ts';
 import type { Chapter, Task } from '../../../model/step.ts';
 import { chapter } from '../../../steps/chapter.ts';
 import { task } from '../../../steps/task.ts';
-import { getLabStateDirectory, getLocalMachine } from '../machines.ts';
+import { getLocalMachine } from '../machines.ts';
 import { removeSandboxDirArgv } from '../namespaces.ts';
 import { readRunningPid } from '../running-pid.ts';
 import cutPower from './cut-power.sh';
 import { readUserNamespaceHint } from './allow-namespaces.ts';
 import { listSandboxHosts, type SandboxPaths, getWorkerSandboxPaths } from './paths.ts';
+import { getLabStateDirectory } from '../../../labs/user-directories.ts';
 import removeImagesInParallelScript from './remove-images-in-parallel.sh';
 
 /** Returns the command that kills a sandbox host immediately. Its guests experience a power loss. */

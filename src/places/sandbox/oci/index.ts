@@ -5,24 +5,16 @@ import { type Change, command, file } from '../../../model/change.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv, Host } from '../../../model/host.ts';
 import { toInlineScript, sh } from '../../../model/sh.ts';
-import type { DebianImageSpec } from '../../../steps/images/debian-image.ts';
 import adaptImage from './adapt-image.pl';
 import fetchImage from './fetch-image.sh';
 import inspectImage from './inspect-image.sh';
 import { runToExit } from '../../../util/run-or-throw.ts';
+import type { OciImageSpec } from '../../../steps/images/install-image.ts';
 
 /*
  * OCI images are untrusted. Their programs never run outside a guest, and they are unpacked in a user namespace,
  * where umoci(1) replaces device nodes with empty files.
  */
-
-/** An OCI image and the customisations to apply on top of it. */
-export interface OciImageSpec {
-  readonly source: OciSource;
-  readonly files: DebianImageSpec['files'];
-  /** Units that must not start at boot, as regular expressions. */
-  readonly disabledUnits: readonly string[];
-}
 
 /** The packages required on the local machine for OCI images. Each provides a program of the same name. */
 export const ociToolPackages = ['skopeo', 'umoci'];

@@ -8,11 +8,9 @@ import {
   listOciSources,
   applyOciDigests,
 } from '../../../config/oci.ts';
-import { parseYamlSource } from '../../../config/yaml-source.ts';
 import { toPrintableExcerpt } from '../../../config/message-format.ts';
 import { listRequiredGuestPrograms } from '../../../drivers/index.ts';
 import { findMissingImagePrograms } from '../../../drivers/systems/missing-programs.ts';
-import { getLabFilePath } from '../../../labs/find-lab.ts';
 import {
   removeLocalLabState,
   readLabRegistry,
@@ -26,7 +24,7 @@ import { LabError } from '../../../model/errors.ts';
 import { runOrThrow } from '../../../util/run-or-throw.ts';
 import { createGuestImageBuilder } from '../host/image-build.ts';
 import { canAutoInstallPackages } from '../host/requirements.ts';
-import { listSandboxHosts, type SandboxPaths } from '../host/paths.ts';
+import { listSandboxHosts } from '../host/paths.ts';
 import { hasContainerRootfs, readImageTagDigests } from '../host/container-rootfs.ts';
 import { getLocalMachine } from '../machines.ts';
 import { removeSandboxDirArgv } from '../namespaces.ts';
@@ -39,10 +37,10 @@ import {
   RegistryUnavailableError,
 } from './index.ts';
 import { buildPackageInstallHint, ensurePackagesInstalled } from '../../../steps/packages.ts';
-import type { LabContext } from '../../../labs/open.ts';
-import { resolveGuestImage } from '../provider.ts';
 import { runChapters, type CommonRunOptions } from '../../../api/run-chapters.ts';
 import { emitNotice } from '../../../labs/session.ts';
+import type { LabContext } from '../../../labs/context.ts';
+import { resolveGuestImage } from '../chapter.ts';
 
 /*
  * OCI images are pulled and inspected before the run, so that an unusable one is rejected before anything is
@@ -57,8 +55,7 @@ import { emitNotice } from '../../../labs/session.ts';
  * @throws any error from `runChapters`
  */
 export async function pullAndPinOciImages(baseContext: LabContext, options: CommonRunOptions): Promise<LabContext> {
-  const { sandbox } = baseContext;
-  if (!sandbox || listOciSources(baseContext.lab).length === 0) return baseContext;
+  if (listOciSources(baseContext.lab).length === 0) return baseContext;
   try {
     if (!(await installToolsIfMissing(baseContext, options))) return baseContext;
     const context = { ...baseContext, lab: applyOciDigests(baseContext.lab, await resolveOciDigests(baseContext)) };
@@ -68,7 +65,7 @@ export async function pullAndPinOciImages(baseContext: LabContext, options: Comm
     await assertRequiredSoftware(context, images, options.dryRun ? [] : missing);
     return context;
   } catch (error) {
-    if (!options.dryRun) await cleanUpUnprovisionedLab(baseContext, sandbox);
+    if (!options.dryRun) await cleanUpUnprovisionedLab(baseContext);
     throw error;
   }
 }
@@ -111,8 +108,8 @@ const listGuestsUsing = ({ guests }: Lab, { from }: OciSource) =>
 
 const getConfigPath = (guests: readonly Guest[]) => getOciKeyPath(assertDefined(guests[0], 'a guest with this image'));
 
-const createImageError = ({ lab, session }: LabContext, errors: readonly ConfigError[]) =>
-  toInvalidInputError(parseYamlSource(lab.source, getLabFilePath(session.chosen)), errors);
+const createImageError = ({ lab }: LabContext, errors: readonly ConfigError[]) =>
+  toInvalidInputError(lab.getFile().yaml, errors);
 
 /**
  * Resolves the image references to their current digests. For an unreadable image, warns and falls back to the last
@@ -121,8 +118,9 @@ const createImageError = ({ lab, session }: LabContext, errors: readonly ConfigE
  * @throws LabError if a registry is unavailable and there is no known digest
  */
 export async function resolveOciDigests(context: LabContext): Promise<OciDigestMap> {
-  const { lab, hosts, session, sandbox } = context;
-  if (!sandbox || !(await hasTools(context))) return new Map();
+  const { lab, hosts, session } = context;
+  const [sandbox] = listSandboxHosts(lab);
+  if (!(await hasTools(context))) return new Map();
   const errors: ConfigError[] = [];
   const digests = new Map<string, string>();
   for (const source of listOciSources(lab)) {
@@ -224,10 +222,8 @@ async function assertRequiredSoftware(context: LabContext, images: readonly LabI
 }
 
 /** Removes the lab's journal, lock and empty directories if provisioning never started. */
-async function cleanUpUnprovisionedLab(
-  { lab, hosts, session, takeLock }: LabContext,
-  sandbox: SandboxPaths,
-): Promise<void> {
+async function cleanUpUnprovisionedLab({ lab, hosts, session, takeLock }: LabContext): Promise<void> {
+  const [sandbox] = listSandboxHosts(lab);
   if (findLabRegistryEntry(lab, readLabRegistry(session.env))) return;
   if (await hosts.host(sandbox.machine.name).stat(sandbox.changes)) return;
   const lock = await takeLock();

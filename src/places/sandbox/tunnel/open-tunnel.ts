@@ -1,12 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import type { LabContext } from '../../../labs/open.ts';
 import { hasExited, startProgram, unrefChildProcess } from '../../../hosts/programs.ts';
 import { getSharedConnectionName, sshRelayVariable } from '../../../hosts/ssh.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toInlineScript } from '../../../model/sh.ts';
 import { quoteArgv } from '../../../util/quote.ts';
+import type { LabContext } from '../../../labs/context.ts';
+import type { NetworkAccess } from '../../../labs/place.ts';
 import enterTunnelScript from './enter-tunnel.pl';
 import serveTunnelScript from './serve-tunnel.pl';
 
@@ -15,16 +16,6 @@ import serveTunnelScript from './serve-tunnel.pl';
  * IP packets travel over lab's SSH connection, so refused connections and timeouts are the guests' own. Neither
  * machine needs root.
  */
-
-/** An open tunnel. */
-export interface Tunnel {
-  /**
-   * Wraps a command so that it runs in the tunnel's network namespace.
-   * @throws LabError if the tunnel has broken, since the command's failure would then be blamed on the cluster
-   */
-  readonly wrap: (argv: Argv) => Argv;
-  readonly close: () => void;
-}
 
 /** PERL_BADLANG stops perl from warning about a locale that is not installed. */
 const perl = (script: string): Argv => ['env', 'PERL_BADLANG=0', 'perl', '-e', toInlineScript(script)];
@@ -36,19 +27,19 @@ function getUserPrefix(): readonly string[] {
 }
 
 /** Returns the command prefix that lets `lab` in the tunnel log in to the sandbox's machine. */
-async function readRelayPrefix({ hosts, sandbox }: LabContext): Promise<readonly string[]> {
-  if (!sandbox?.machine.login) return [];
-  const { stdout } = await hosts.host(sandbox.machine.name).read(['printenv', 'SSH_CONNECTION']);
+async function readRelayPrefix({ hosts, lab: { machine } }: LabContext): Promise<readonly string[]> {
+  if (!machine?.login) return [];
+  const { stdout } = await hosts.host(machine.name).read(['printenv', 'SSH_CONNECTION']);
   // The client's address and port, then the server's (ssh(1)).
   const [, , address, port] = stdout.trim().split(' ');
-  return ['env', `${sshRelayVariable}=${getSharedConnectionName(sandbox.machine.login)} [${address}]:${port}`];
+  return ['env', `${sshRelayVariable}=${getSharedConnectionName(machine.login)} [${address}]:${port}`];
 }
 
 /**
  * Returns a command that runs `argv` in a tunnel of its own.
  * @param hostsPath - the file that replaces /etc/hosts
  */
-export async function buildTunnelArgv(context: LabContext, hostsPath: string, argv: Argv): Promise<Argv> {
+async function buildTunnelArgv(context: LabContext, hostsPath: string, argv: Argv): Promise<Argv> {
   const { lab, hosts, unreachableHosts } = context;
   const host = lab.hosts.find(({ name }) => !unreachableHosts.has(name)) ?? lab.firstHost;
   // A random link-local address (RFC 3927) is unlikely to collide with a lab's subnet or with another tunnel.
@@ -62,7 +53,7 @@ export async function buildTunnelArgv(context: LabContext, hostsPath: string, ar
  * Opens a tunnel that many programs can share. It closes at the latest when lab exits.
  * @throws LabError if either end cannot be set up
  */
-export async function openTunnel(context: LabContext, hostsPath: string): Promise<Tunnel> {
+export async function openTunnel(context: LabContext, hostsPath: string): Promise<NetworkAccess> {
   const child = startProgram(await buildTunnelArgv(context, hostsPath, ['sh', '-c', 'echo ready; exec cat']));
   let errors = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
@@ -78,6 +69,6 @@ export async function openTunnel(context: LabContext, hostsPath: string): Promis
       if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
       return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...relay, ...argv];
     },
-    close: () => child.stdin.end(),
+    tunnel: { close: () => child.stdin.end(), wrapStandalone: (argv) => buildTunnelArgv(context, hostsPath, argv) },
   };
 }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../../src/config/lab.ts';
 import { prerequisitesChapter } from '../../../../recipes/0-prerequisites.ts';
-import { createLabResolver } from '../../../../src/labs/parse-lab.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 import type { Step, Task } from '../../../../src/model/step.ts';
+import { createResolver } from '../../../lab-resolver.ts';
 
 /* On a user-managed libvirt host, lab creates no bridges and installs no packages; it suggests commands instead. */
 
@@ -14,7 +14,7 @@ const bridges = `3: eth0    inet 10.0.2.15/24 brd 10.0.2.255 scope global eth0\\
 
 /** Runs a chapter 0 check against a host with the given bridges. */
 function planCheck(yaml: string, id: string, { addresses = bridges, free = 1e12, isWritable = true, type = 'ext4' }) {
-  const lab = createLabResolver(`hypervisor: kvm\nguests: {molly: {}}\n${yaml}`, 'lab.yaml')({ usersHosts: true });
+  const lab = createResolver(`hypervisor: kvm\nguests: {molly: {}}\n${yaml}`, 'lab.yaml')({ usersHosts: true });
   const host = {
     name: 'host',
     readFile: async (path: string) => (path === '/etc/os-release' ? Buffer.from('ID=debian\n') : undefined),

@@ -1,0 +1,11 @@
+import type { PlaceEntry } from '../labs/place.ts';
+
+/**
+ * All places. A lab belongs to the first that accepts its hosts, so an `ssh://` server is used directly if it is a
+ * Xen dom0, and otherwise runs a sandbox. Each is loaded only when it is asked.
+ */
+export const places: readonly PlaceEntry[] = [
+  { locations: ['local', 'libvirt', 'ssh'], load: () => import('./user-hosts/provider.ts') },
+  { locations: ['sandbox', 'ssh'], load: () => import('./sandbox/provider.ts') },
+  { locations: ['simulated'], load: () => import('./simulator/provider.ts') },
+];
