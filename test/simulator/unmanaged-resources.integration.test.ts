@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { stopGuestsChapter } from '../../recipes/runs/down.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
+import { places } from '../../src/places/index.ts';
 import { loadLabByName } from '../../src/labs/stored-lab.ts';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
 import { parseOwnershipMarker, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
@@ -306,7 +307,7 @@ describe('a managed file', () => {
 });
 
 describe('destroy --name', () => {
-  const hostOptions = ({ places, directory }: TestWorld) => ({ host: `simulated:${directory}` });
+  const hostOptions = ({ directory }: TestWorld) => ({ places, host: `simulated:${directory}` });
 
   test('identifies the lab from the copy of its lab.yaml on dom0', async () => {
     const world = await createKvmWorld();
