@@ -7,19 +7,6 @@ import { createTempDirectory } from './process.ts';
 import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 
 test.each([
-  ['fence-test --split', '--partition'],
-  ['check --back-within 5s', '--max-downtime'],
-  ['test --back-within=5s', '--max-downtime'],
-  ['fault random --no-shorten', '--no-shrink'],
-  ['check --only power,split', '"partition"'],
-  ['check --only way-back', '"failback"'],
-])('lab %s is rejected with the new name, %s', async (command, newName) => {
-  const run = await runLab([...command.split(' '), '--host', 'simulated:world'], { cwd: createTempDirectory() });
-
-  expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining(`renamed to ${newName} `) });
-});
-
-test.each([
   ['cluster: { promise: {} }', /lab\.yaml:1:12: .*renamed to cluster\.expectations/],
   ['cluster: { accept: { split: VRRP } }', /lab\.yaml:1:22: .*renamed to cluster\.accept\.partition/],
 ])('the 1.x key in "%s" is rejected with its position and new name', async (text, message) => {

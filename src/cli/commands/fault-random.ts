@@ -8,7 +8,6 @@ import {
   parsePositiveInteger,
   createLabCliCommand,
   type CommonCliOptions,
-  createRenamedOption,
   createDurationOption,
   addClientOptions,
 } from '../options.ts';
@@ -52,7 +51,6 @@ Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input;
   .option('--faults <N>', 'number of faults to inject (default: one of each type)', parsePositiveInteger)
   .addOption(createDurationOption('--for <time>', 'keep injecting faults for this long (alternative to --faults)'))
   .option('--seed <N>', 'random seed, for a reproducible fault sequence', parsePositiveInteger, 1)
-  .addOption(createRenamedOption('--no-shorten', '--no-shrink'))
   .option('--no-shrink', 'if the run fails, do not search for a minimal fault sequence or save it as a test')
   .action((_: unknown, invoked: { optsWithGlobals(): Options }) => run(invoked.optsWithGlobals()));
 

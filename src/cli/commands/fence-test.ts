@@ -6,13 +6,7 @@ import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-
 import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
-import {
-  createFullPlanOption,
-  createJsonOption,
-  createLabCliCommand,
-  type CommonCliOptions,
-  createRenamedOption,
-} from '../options.ts';
+import { createFullPlanOption, createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { wrapToTerminal } from '../layout.ts';
 
@@ -27,7 +21,6 @@ Examples:
   lab fence-test --partition --yes
   lab fence-test --cut-link ring`)
   .option('--real <guest>', 'have the cluster fence this guest, then bring the guest back online')
-  .addOption(createRenamedOption('--split', '--partition'))
   .option('--off', 'with --real: power the guest off instead of rebooting it')
   .option('--direct', 'with --real: bypass the cluster and call fence_xvm directly')
   .option('--crash <guest>', 'crash this guest and verify that the cluster fences it')

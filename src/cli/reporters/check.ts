@@ -7,7 +7,6 @@ import { createColourStream, supportsColour } from '../terminal.ts';
 import { alignFigures, formatClientTotals, formatLongestOutage, listFigureColumns } from './check-figures.ts';
 import { createStyler } from './format.ts';
 import type { LabCheckSummary } from '../../experiment/check/result-collector.ts';
-import { getStableScenarioName } from '../../experiment/history/scenario-names.ts';
 import { describeTotalDowntime } from '../../experiment/report/wording/figures.ts';
 
 interface CheckView extends CheckListener {
@@ -125,21 +124,11 @@ export function createTextCheckView(): CheckView {
   };
 }
 
-function withStableNames(result: ScenarioResult): ScenarioResult {
-  const { scenario, repeats, fix } = result;
-  return {
-    ...result,
-    scenario: getStableScenarioName(scenario),
-    repeats: repeats && getStableScenarioName(repeats),
-    fix: fix && { ...fix, verifiedWith: fix.verifiedWith && getStableScenarioName(fix.verifiedWith) },
-  };
-}
-
 /** Creates a view that prints one JSON object per service, scenario and finding, followed by a summary. */
 export function createJsonCheckView(): CheckView {
   const print = (event: object) => void process.stdout.write(`${JSON.stringify(event)}\n`);
   return {
-    onEvent: (event) => print(event.event === 'scenario' ? withStableNames(event) : event),
+    onEvent: print,
     onProgress: waitProgressLine.setActivity,
     onEnd(outcome) {
       const { results, gaps, error, report } = outcome;

@@ -2,7 +2,6 @@ import { renderJunitXml, type JunitProperties, type JunitTestCase } from '../rep
 import type { ScenarioFigures } from '../verdict/measure.ts';
 import { formatScenarioResult, type ScenarioResult } from '../report/wording/results.ts';
 import type { CoverageGap } from './check-run.ts';
-import { getStableScenarioName } from '../history/scenario-names.ts';
 import { describeStarvation } from '../report/wording/figures.ts';
 
 const suite = 'lab check';
@@ -25,8 +24,7 @@ function toTestCase(result: ScenarioResult): JunitTestCase {
     unknown: { error: text },
     skipped: { skipped: text },
   };
-  const name = `${resource} ${getStableScenarioName(scenario)}`;
-  return { name, properties: listFigures(result), ...outcomes[verdict] };
+  return { name: `${resource} ${scenario}`, properties: listFigures(result), ...outcomes[verdict] };
 }
 
 /** Renders the results of `lab check` as JUnit XML. Coverage gaps appear as skipped tests. */

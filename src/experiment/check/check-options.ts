@@ -4,11 +4,9 @@ import type { MeasurementOptions } from '../run/measurement.ts';
 import { type Lab, getGuestByName } from '../../config/lab.ts';
 import { listScenarioNames } from './scenarios/all.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { resolveScenarioAlias } from '../history/scenario-names.ts';
 import { acceptableViolationTypes } from '../history/violation.ts';
 import type { Session } from '../../labs/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
-import { renamedScenarios } from '../../config/renamed-settings.ts';
 import { getClusterInspector } from '../observer/cluster-under-test.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 
@@ -39,7 +37,7 @@ export function assertValidAcceptedRisks(lab: Lab): void {
       );
   };
   for (const key of Object.keys(lab.cluster.accept ?? {})) {
-    const [name = '', ...prefix] = key.split('/').map(resolveScenarioAlias).toReversed();
+    const [name = '', ...prefix] = key.split('/').toReversed();
     if (prefix.length > 0) assertKnown('scenario', prefix.toReversed().join('/'), scenarios);
     if (prefix.length > 0 || !scenarios.includes(name)) assertKnown('violation', name, acceptableViolationTypes);
   }
@@ -47,16 +45,12 @@ export function assertValidAcceptedRisks(lab: Lab): void {
 
 /**
  * Rejects what is wrong with the options and lab.yaml before anything is started.
- * @returns the options, with the current names of the scenarios
  * @throws InvalidInputError
  */
-export function validateCheckOptions(session: Session, options: LabCheckOptions): LabCheckOptions {
+export function validateCheckOptions(session: Session, options: LabCheckOptions): void {
   const lab = loadLabConfig(session);
-  const only = options.only?.map(resolveScenarioAlias);
   const scenarios = listScenarioNames(lab);
-  const unknown = only?.find((name) => !scenarios.includes(name));
-  const newName = unknown && renamedScenarios.get(unknown);
-  if (newName) throw invalidInput('--only', `scenario "${unknown}" was renamed to "${newName}" in lab 2.0`);
+  const unknown = options.only?.find((name) => !scenarios.includes(name));
   if (unknown !== undefined)
     throw invalidInput('--only', `unknown scenario "${unknown}"; available scenarios: ${scenarios.join(', ')}`);
   getClusterInspector(lab, 'lab check');
@@ -64,5 +58,4 @@ export function validateCheckOptions(session: Session, options: LabCheckOptions)
   if (options.on !== undefined) getGuestByName(lab, options.on, 'node');
   resolveClientConfig(lab, options);
   prepareReportsDirectory(['check']);
-  return { ...options, only };
 }

@@ -28,8 +28,8 @@ import { reportCoverageGaps } from './coverage-gaps.ts';
  * @throws InvalidInputError before any scenario runs
  * @throws ClusterStartError, LockHeldError, DeclinedError, InterruptedError
  */
-export async function runLabCheck(session: Session, given: LabCheckOptions): Promise<LabCheckSummary> {
-  const options = validateCheckOptions(session, given);
+export async function runLabCheck(session: Session, options: LabCheckOptions): Promise<LabCheckSummary> {
+  validateCheckOptions(session, options);
   const shared = new SharedCheckState();
   const results = new ResultCollector(options, shared);
   async function runPhases(locked: Session): Promise<LabCheckSummary> {

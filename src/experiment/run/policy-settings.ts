@@ -1,7 +1,7 @@
 import isPackaged from './is-packaged.sh';
 import type { Lab } from '../../config/lab.ts';
 import type { Exemption, PolicySettings } from '../history/record.ts';
-import { resolveScenarioAlias, agentScenarioGroupName } from '../history/scenario-names.ts';
+import { agentScenarioGroupName } from '../history/scenario-names.ts';
 import { acceptableViolationTypes } from '../history/violation.ts';
 import type { PrimitiveResource } from '../clusters/inspection.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
@@ -18,7 +18,7 @@ import { filterAsync } from '../../util/async-arrays.ts';
 export function parseAcceptedRisks(lab: Lab): readonly Exemption[] {
   return Object.entries(lab.cluster.accept ?? {}).flatMap(([key, text]): readonly Exemption[] => {
     const reason = `accepted in lab.yaml: ${text}`;
-    const [name = '', scenario] = key.split('/').map(resolveScenarioAlias).toReversed();
+    const [name = '', scenario] = key.split('/').toReversed();
     const type = acceptableViolationTypes.find((candidate) => candidate === name);
     if (type) return [{ type, scenario, reason }];
     if (name === agentScenarioGroupName) return [{ type: 'agent-bug', reason }];

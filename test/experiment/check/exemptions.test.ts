@@ -19,8 +19,8 @@ describe('cluster.accept', () => {
     ['lost-writes', { type: 'lost-writes' }],
     ['partition/lost-writes', { type: 'lost-writes', scenario: 'partition' }],
     ['partition', { type: 'split-brain', scenario: 'partition' }],
-    ['files-gone', { type: 'agent-bug', scenario: 'missing-files' }],
-    ['keeps-crashing/downtime', { type: 'downtime', scenario: 'repeated-crash' }],
+    ['missing-files', { type: 'agent-bug', scenario: 'missing-files' }],
+    ['repeated-crash/downtime', { type: 'downtime', scenario: 'repeated-crash' }],
     ['stop-twice', { type: 'agent-bug', scenario: 'stop-twice' }],
   ])('%s exempts %j', ([key, exemption]) => {
     expect(parseKey(key)).toContainEqual({ ...exemption, reason: expect.stringContaining('only a cache') as string });
@@ -28,6 +28,8 @@ describe('cluster.accept', () => {
 
   test.for([
     'typo',
+    'files-gone',
+    'keeps-crashing/downtime',
     'typo/lost-writes',
     'partition/typo',
     'x/partition/downtime',

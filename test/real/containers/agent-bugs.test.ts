@@ -31,7 +31,9 @@ test('lab check detects a probe that misses the role before running any scenario
   const { exitCode, all, findings } = await labs.db.check('--only', 'start-stop');
 
   await labs.db.injectBug();
-  expect(findings, all).toEqual([expect.stringMatching(/^failed at-first: .*the agent's probe returned 0 .*not 8/)]);
+  expect(findings, all).toEqual([
+    expect.stringMatching(/^failed initial-health: .*the agent's probe returned 0 .*not 8/),
+  ]);
   expect(exitCode).toBe(1);
 });
 
@@ -45,7 +47,7 @@ test('lab check reports an unconnected replica unless lab.yaml allows it', async
   const corrected = await labs.db.check('--only', 'risks');
 
   expect(withoutSetting.findings, withoutSetting.all).toContainEqual(
-    expect.stringMatching(/^failed at-first: .*is not connected to primary/),
+    expect.stringMatching(/^failed initial-health: .*is not connected to primary/),
   );
   expect([withoutSetting.exitCode, corrected.exitCode], corrected.all).toEqual([1, 0]);
 });

@@ -90,9 +90,9 @@ test('lab check reports a self-restarting unit, and lab.yaml can accept a failur
   );
   lab.write({ ...files, 'lab.yaml': accepting ?? '' });
 
-  const { exitCode, all, findings } = await lab.check('--yes', '--only', 'risks,port-taken');
+  const { exitCode, all, findings } = await lab.check('--yes', '--only', 'risks,port-in-use');
 
-  expect(findings, all).toContainEqual(expect.stringMatching(/^warning port-taken: .*the server exited immediately/));
+  expect(findings, all).toContainEqual(expect.stringMatching(/^warning port-in-use: .*the server exited immediately/));
   expect(findings, all).toContainEqual(
     expect.stringMatching(
       /^warning risks: address is running on \w+, but web .*no group.*accepted in lab.yaml: on purpose/,

@@ -61,8 +61,8 @@ describe.for(labs)('a running $hypervisor lab that version $version built', ({ v
     expect(await changedByUp()).toEqual([]);
   });
 
-  test('passes lab check, which accepts a scenario name from 2.0.0', async () => {
-    const output = await lab('check', '--only', 'describes-itself,power', '--jobs', '1', '--yes');
+  test('passes lab check', async () => {
+    const output = await lab('check', '--only', 'meta-data,power', '--jobs', '1', '--yes');
 
     expect(output).toMatch(/^ +passed +.*meta-data[^]*^ +passed +fails over when \w+ loses power/m);
   });
