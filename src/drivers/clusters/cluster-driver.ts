@@ -1,6 +1,6 @@
 import type { DoctorCheck } from '../checks/check.ts';
 import type { FenceAgent } from '../fencing/fencing-driver.ts';
-import type { HostReader } from '../../model/host.ts';
+import type { Argv, HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
@@ -116,6 +116,8 @@ export interface ClusterDriver extends ClusterReader {
   readonly isReplaced?: (readers: HostReaders, lab: NodesOnlyLab) => Promise<boolean>;
   /** Returns the cluster configuration files, which are identical on all guests. */
   guestFiles?(lab: NodesOnlyLab): readonly GuestFileSpec[];
+  /** The files that a report holds for each node, by name, each with the command that prints it. */
+  readonly reportFiles?: Readonly<Record<string, Argv>>;
   /** Returns the edits made on running nodes, so that destructive ones can be listed before a guest is adopted. */
   deferredEdits?(lab: NodesOnlyLab): readonly DeferredFileEdit[];
   /**

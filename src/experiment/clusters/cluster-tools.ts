@@ -39,8 +39,6 @@ export interface ClusterAdminScripts {
 
 /** The stack-specific operations that experiments need in addition to the cluster driver. */
 export interface ClusterTestAdapter extends JournalParsers {
-  /** How to save a node's cluster configuration with the logs. Default: the CIB. */
-  readonly configuration?: { readonly fileName: string; readonly argv: Argv };
   /** For faults such as `lab fault move`. */
   readonly administration?: ClusterAdminScripts;
   /** For `lab check` and `lab fault random`. */

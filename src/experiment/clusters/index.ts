@@ -1,14 +1,11 @@
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
-import { cmanClusterConfPath } from '../../drivers/clusters/cman/configuration.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import type { ClusterTestAdapter } from './cluster-tools.ts';
 import { pacemakerTestAdapter } from './pacemaker/index.ts';
 import { createServiceTestAdapter } from './service/index.ts';
 
 const cmanTestAdapter: ClusterTestAdapter = {
-  configuration: { fileName: 'cluster.conf', argv: ['cat', cmanClusterConfPath] },
-
   // cluster.conf configures fence_node(8) to reboot the node.
   fence: (node) => ['fence_node', node],
 

@@ -15,6 +15,7 @@ export const cmanDriver: ClusterDriver = {
 
   packages: () => ['cman', 'rgmanager', 'gfs2-utils', 'lvm2-cluster'],
   deferredEdits: (lab) => [buildClusterConfEdit(lab), ...(lab.storage ? [buildFstabEdit(lab.storage)] : [])],
+  reportFiles: { 'cluster.conf': ['cat', cmanClusterConfPath] },
 
   async readClusterName(host) {
     const text = decodeText(await host.readFile(cmanClusterConfPath));

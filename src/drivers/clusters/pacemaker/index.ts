@@ -45,6 +45,7 @@ export const pacemakerDriver: ClusterDriver = {
   // (mkfs.gfs2(8)).
   rules: (spec) => validateGfs2Config(spec, { bytesPerJournal: 20 * MiB, maxNameLength: 30 }),
   checkSettings: checkVotequorumSettings,
+  reportFiles: { 'cib.xml': ['cibadmin', '--query'] },
 
   packages: ({ cluster: { tieBreaker } }) => [
     'corosync',

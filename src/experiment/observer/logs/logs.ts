@@ -8,7 +8,6 @@ import { LabError } from '../../../model/errors.ts';
 import type { Argv, HostName } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { ReportLogEntry } from '../../history/log-entry.ts';
-import { getClusterTestAdapter } from '../../clusters/index.ts';
 import { LogFollower } from './log-follower.ts';
 import { HostJournal } from './host-journal.ts';
 import { buildJournalArgv } from './journal-command.ts';
@@ -130,8 +129,8 @@ export const formatLogEntry = ({ at, from, text }: ReportLogEntry): string =>
   `${new Date(at).toISOString()} ${from} ${escapeControlCharacters(text).replaceAll('\n', '\n    ')}\n`;
 
 /**
- * Collects the merged journals and each guest's cluster configuration, console output and log files, keyed by file
- * name. If a source is unreadable, its file contains the error.
+ * Collects the merged journals, each node's cluster configuration, and each guest's console output and log files,
+ * keyed by file name. If a source is unreadable, its file contains the error.
  */
 export async function collectDiagnosticFiles(
   context: LabContext,
@@ -142,9 +141,9 @@ export async function collectDiagnosticFiles(
     const text = await catchLabError(() => readCommandOutput(context, on, argv));
     return [name, text instanceof LabError ? `${text.message}\n` : text] as const;
   };
-  const { configuration = { fileName: 'cib.xml', argv: ['cibadmin', '--query'] } } = getClusterTestAdapter(lab);
-  const collectGuestFiles = ({ name, host }: Guest) => [
-    collect(`${name}-${configuration.fileName}`, name, configuration.argv),
+  const stackFiles = Object.entries(getDrivers(lab).cluster.reportFiles ?? {});
+  const collectGuestFiles = ({ name, host, cluster: isNode }: Guest) => [
+    ...(isNode ? stackFiles : []).map(([fileName, argv]) => collect(`${name}-${fileName}`, name, argv)),
     collect(`${name}-console.log`, host, ['cat', `${scopeLabToHost(lab, host).host.consoles}/guest-${name}.log`]),
     collect(`${name}-var-log.log`, name, sh(serverLogsScript)),
   ];
