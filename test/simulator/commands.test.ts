@@ -23,3 +23,22 @@ test('a HostReader rejects commands that may write, and reading changes nothing'
   ]);
   expect(readFileSync(at('', 'state.json'))).toEqual(before);
 });
+
+// The results were recorded with Pacemaker 2.1.5.
+test('crm_attribute adds, updates and deletes a cluster property, but only while Pacemaker runs', async () => {
+  const { sh } = await createRunningKvmLab();
+  const run = (options: string) => sh('molly', `crm_attribute --name batch-limit ${options}`);
+  const listPairs = async () => (await sh('frederick', 'cibadmin -Q')).stdout.match(/<[^>]*"batch-limit"[^>]*>/g);
+  const id = 'cib-bootstrap-options-batch-limit';
+
+  for (const value of [1, 2]) {
+    expect(await run(`--update ${value}`)).toEqual({ code: 0, stdout: '', stderr: '' });
+    expect(await listPairs()).toEqual([`<nvpair id="${id}" name="batch-limit" value="${value}"/>`]);
+  }
+  expect(await run('--delete')).toMatchObject({ stdout: `Deleted crm_config option: id=${id} name=batch-limit\n` });
+  expect(await listPairs()).toBeNull();
+  expect(await run('--delete')).toEqual({ code: 0, stdout: '', stderr: '' });
+  expect(await run('--node molly --update 1')).toMatchObject({ code: 1 });
+  await sh('molly', 'systemctl stop pacemaker');
+  expect(await run('--update 1')).toMatchObject({ code: 102, stderr: expect.stringContaining('Could not connect') });
+});

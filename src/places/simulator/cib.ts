@@ -75,11 +75,37 @@ export class Cib {
     return findDescendants(this.#root, name);
   }
 
-  /** Returns the value of a cluster property, such as stonith-enabled. */
-  property(name: string): string | undefined {
+  /** Returns the nvpair elements that define a cluster property. Each property set may have one. */
+  findPropertyPairs(name: string): readonly XmlElement[] {
     const section = this.section('crm_config');
     const pairs = section ? findDescendants(section, 'nvpair') : [];
-    return pairs.find((pair) => pair.attributes.name === name)?.attributes.value;
+    return pairs.filter((pair) => pair.attributes.name === name);
+  }
+
+  /** Returns the value of a cluster property, such as stonith-enabled. */
+  property(name: string): string | undefined {
+    return this.findPropertyPairs(name)[0]?.attributes.value;
+  }
+
+  /** Updates a cluster property where it is defined, or else adds it to the default property set. */
+  setProperty(name: string, value: string): void {
+    this.#unshare();
+    const [pair] = this.findPropertyPairs(name);
+    const section = this.section('crm_config');
+    if (pair) pair.attributes.value = value;
+    else if (section) {
+      const id = 'cib-bootstrap-options';
+      const set = new XmlElement('cluster_property_set', { id });
+      appendChild(set, new XmlElement('nvpair', { id: `${id}-${name}`, name, value }));
+      merge(section, new XmlElement('crm_config', {}, [set]), true);
+    }
+    this.#incrementEpoch();
+  }
+
+  removeProperty(name: string): void {
+    this.#unshare();
+    removeElement(this.findPropertyPairs(name)[0]);
+    this.#incrementEpoch();
   }
 
   /**

@@ -152,6 +152,27 @@ const crmNode: ProgramHandler = ({ world, machine, args, midway }) => {
   return succeed();
 };
 
+/** crm_attribute(8) for cluster properties: `--name NAME` with `--update VALUE` or `--delete`. */
+const crmAttribute: ProgramHandler = ({ world, machine, args, midway }) => {
+  const options = getopt(args, ['--delete'], ['--name', '--update']);
+  const name = options.value('--name') ?? '';
+  const value = options.value('--update');
+  if (!/^[\w-]+$/.test(name) || options.count('--update', '--delete') !== 1 || options.operands.length > 0)
+    return fail(64, 'crm_attribute: only --name with --update or --delete is simulated');
+  const cluster = findPacemakerCluster(world, machine);
+  if (!cluster) return fail(102, 'crm_attribute: Could not connect to the CIB: Transport endpoint is not connected');
+  const [pair, ...duplicates] = cluster.cib.findPropertyPairs(name);
+  // The real program changes nothing in this case. It exits with 109 for --update, but with 0 for --delete.
+  if (duplicates.length > 0) return fail(109, `Multiple attributes match name=${name}`);
+  if (!pair && value === undefined) return succeed();
+  midway();
+  if (value === undefined) cluster.cib.removeProperty(name);
+  else cluster.cib.setProperty(name, value);
+  cluster.cib.store(cluster.members);
+  world.state.configured = Date.now();
+  return succeed(value === undefined ? `Deleted crm_config option: id=${pair?.attributes.id} name=${name}\n` : '');
+};
+
 /** crm_resource(8) --cleanup, which makes Pacemaker retry failed resources. */
 const crmResource: ProgramHandler = ({ world, machine, args }) => {
   const options = getopt(args, ['-C', '--cleanup'], ['-r', '--resource']);
@@ -181,6 +202,7 @@ const crmAdmin: ProgramHandler = ({ world, machine, args }) => {
 
 export const pacemakerPrograms: Readonly<Record<string, ProgramHandler>> = {
   crmadmin: crmAdmin,
+  crm_attribute: crmAttribute,
   crm_node: crmNode,
   crm_simulate: () => succeed(),
   crm_resource: crmResource,

@@ -11,6 +11,7 @@ export const debianPackageByProgram: Readonly<Record<string, string>> = {
   'corosync-cfgtool': 'corosync',
   'corosync-cmapctl': 'corosync',
   'corosync-quorumtool': 'corosync',
+  crm_attribute: 'pacemaker-cli-utils',
   crm_mon: 'pacemaker-cli-utils',
   crm_node: 'pacemaker-cli-utils',
   crm_resource: 'pacemaker-cli-utils',
