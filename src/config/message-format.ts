@@ -20,9 +20,8 @@ export function quoteForMessage(text: string): string {
 }
 
 /** Formats a list of alternatives: `debian, copy or virtInstall`. */
-export function joinWithOr(names: readonly string[]): string {
-  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} or ${names.at(-1) ?? ''}`;
-}
+export const joinWithOr = (names: readonly string[]): string =>
+  new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(names);
 
 /** Returns a hint such as `did you mean "memory"?` for `memroy`, or undefined if no name is similar. */
 export function suggestClosestName(input: string, names: readonly string[]): string | undefined {

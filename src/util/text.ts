@@ -42,8 +42,7 @@ export function pluralize(count: number, noun: string): string {
 }
 
 /** Formats a list: `2, 3 and 4`. */
-export const joinWithAnd = (words: readonly string[]): string =>
-  words.length < 2 ? words.join() : `${words.slice(0, -1).join(', ')} and ${words.at(-1) ?? ''}`;
+export const joinWithAnd = (words: readonly string[]): string => new Intl.ListFormat('en-GB').format(words);
 
 /** Lists up to five names and counts the rest: `a, b, c, d, e and 7 more`. */
 export function formatTruncatedList(names: readonly string[]): string {

@@ -23,7 +23,7 @@ const joinRows = ({ rows }: StepRows) => rows.flatMap(({ lines }) => lines).join
  */
 export function mergeRepeatedRows(steps: readonly StepRows[], { guests }: DryRunPlan): readonly PlanRow[] {
   const names = guests.map(({ name }) => name);
-  const longestFirst = names.toSorted((a, b) => b.length - a.length).map((name) => name.replaceAll('.', '\\.'));
+  const longestFirst = names.toSorted((a, b) => b.length - a.length).map((name) => RegExp.escape(name));
   const anyGuest = new RegExp(`(?<![a-z\\d])(?:${longestFirst.join('|')})(?![a-z\\d])`, 'gi');
   const mask = (text: string) => text.replace(perGuestValuePattern, '\0').replace(anyGuest, '\0').replace(/\s+/g, ' ');
   const findGuest = ({ step }: StepRows) => (names.includes(step.host) ? step.host : step.title.match(anyGuest)?.[0]);

@@ -39,7 +39,7 @@ function describeRouteProblem(lab: LabOnHost, address: string, output: string): 
   const error = /^RTNETLINK answers: (.*)$/m.exec(output)?.[1];
   if (error === 'Network is unreachable') return `${lab.host.name} has no route to ${address}`;
   if (error !== undefined) return `a route on ${lab.host.name} is blocking ${address}: ${error}`;
-  const device = new RegExp(`^${address.replaceAll('.', '\\.')} .*?dev (\\S+)`, 'm').exec(output)?.[1];
+  const device = new RegExp(`^${RegExp.escape(address)} .*?dev (\\S+)`, 'm').exec(output)?.[1];
   // If the host's address is on a NIC attached to the bridge, any device may be correct.
   if (device === undefined || !lab.host.addressOnBridge || device === lab.network.bridge) return undefined;
   return `${lab.host.name} routes packets for ${address} via ${device} instead of ${lab.network.bridge}`;

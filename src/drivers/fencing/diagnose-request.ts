@@ -105,7 +105,7 @@ function findClientCause(daemon: FenceDaemonInfo, lab: LabOnHost, attempt: NullR
   const sources = output.match(/(?<=Sending to \S+ via )\S+/g);
   if (sources?.every((source) => source.startsWith('127.'))) return missingGuestAddressCause(from);
   // fence_xvm sends the request from every address on the guest, but only the one known to the host matters.
-  if (new RegExp(`Unable to send packet to \\S+ via ${from.address.replaceAll('.', '\\.')}$`, 'm').test(output))
+  if (new RegExp(`Unable to send packet to \\S+ via ${RegExp.escape(from.address)}$`, 'm').test(output))
     return guestOutboundFirewallCause(lab, from.name);
   if (isFenceRequestDenied({ output, code })) return requestDeniedCause(daemon, from);
   if (output.includes('TCP Exchange + Authentication done')) return noResponseCause;

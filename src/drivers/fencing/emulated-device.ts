@@ -173,11 +173,10 @@ async function diagnosePowerStatus(
 }
 
 function renderDeviceUnit(device: EmulatedDevice, lab: Lab): string {
-  const devices = new Map<string, string[]>();
-  for (const guest of lab.guests) {
-    const address = getDeviceAddress(device, lab, guest);
-    devices.set(address, [...(devices.get(address) ?? []), `${guest.nodeId}=${guest.name}`]);
-  }
+  const guestsByAddress = Map.groupBy(lab.guests, (guest) => getDeviceAddress(device, lab, guest));
+  const devices = [...guestsByAddress].map(
+    ([address, guests]) => `"${address} ${guests.map(({ nodeId, name }) => `${nodeId}=${name}`).join(' ')}"`,
+  );
   return `${renderMarkerLine(lab.name)}
 [Unit]
 Description=Fence devices (${device.name}) of the lab ${lab.name}
@@ -194,7 +193,7 @@ Environment=LIBVIRT_DEFAULT_URI=${libvirtUri}
 RuntimeDirectory=${getUnitName(device, lab)}
 WorkingDirectory=%t/${getUnitName(device, lab)}
 ExecStart=/bin/bash ${scriptDirectory(device, lab)}/start \
-${[...devices].map(([address, guests]) => `"${[address, ...guests].join(' ')}"`).join(' ')}
+${devices.join(' ')}
 Restart=always
 `;
 }

@@ -33,7 +33,9 @@ export function ensureQdiskInitialised(on: HostName, { name: label }: Lab, disk:
 
 /** Extracts a disk's label from `mkqdisk -L`, which prints each disk's device names, then indented fields. */
 export const parseQdiskLabel = (device: string, output: string): string | undefined =>
-  new RegExp(`^${device}:\\n(?:/.*\\n)*(?:[ \\t].*\\n)*?[ \\t]+Label:[ \\t]*(.*?)[ \\t]*$`, 'm').exec(output)?.[1];
+  new RegExp(`^${RegExp.escape(device)}:\\n(?:/.*\\n)*(?:[ \\t].*\\n)*?[ \\t]+Label:[ \\t]*(.*?)[ \\t]*$`, 'm').exec(
+    output,
+  )?.[1];
 
 /**
  * Whether mkqdisk ran to completion. It writes node 16's block last, and that block starts with SHARED_HEADER_MAGIC
