@@ -131,22 +131,9 @@ export const createDurationOption = (flags: string, description: string, default
     .argParser(parseDurationMs)
     .default(defaultValue && parseDurationMs(defaultValue), defaultValue);
 
-/**
- * Creates a hidden option that rejects a 1.x name with an InvalidInputError (CHANGELOG.md, "Migrating from 1.x").
- */
-export const createRenamedOption = (oldName: string, newName: string): Option =>
-  // The preset makes Commander call the parser even if the option is given without a value.
-  new Option(`${oldName} [value]`)
-    .hideHelp()
-    .preset('')
-    .argParser(() => {
-      throw invalidInput(oldName, `this option was renamed to ${newName} in lab 2.0`);
-    });
-
 /** Adds the options that configure test clients (`ClientOptions`). */
 export const addClientOptions = (command: Command): Command =>
   command
-    .addOption(createRenamedOption('--back-within', '--max-downtime'))
     .option(
       '--write <program>',
       'client program that takes a number as its argument, writes it to your service and exits with 0 once the write ' +
