@@ -15,6 +15,7 @@ import type { PlaceProvider } from '../../labs/place.ts';
 import { listApprovalAndSshPaths } from '../../labs/registry.ts';
 import type { HostAccessOptions } from '../../labs/session.ts';
 import { assertNeedsNoSandbox, createExistingHostsPlace, removeFromHosts } from '../existing-hosts.ts';
+import { assertSimulatorCanBuild } from './limits.ts';
 
 /** Loads the simulator on demand because it is large. */
 const loadSimulator = () => import('#simulator');
@@ -54,6 +55,10 @@ export const provider: PlaceProvider = {
       timeoutScale: async () => 1,
       // Simulated time advances with each read, so there is no need to sleep between polls.
       pause: 1,
+      async prepare(context, { dryRun }) {
+        if (!dryRun) assertSimulatorCanBuild(context.lab);
+        return context;
+      },
       // Without a registry entry, later commands cannot mistake this for the real lab.
       register: async () => {},
       buildProxyCommand: () => Promise.reject(new LabError('simulated guests are not reachable over SSH')),
