@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { collectDiagnosticFiles } from '../../../src/experiment/observer/logs/logs.ts';
 import { withLabContext } from '../../../src/labs/open.ts';
+import { places } from '../../../src/places/index.ts';
 import { createTempDirectory, createTestEnvironment } from '../../cli/process.ts';
 
 /** Lists the files in a report on `a` and `client`. Both are off, and an unreadable source still has its file. */
@@ -11,7 +12,7 @@ async function listReportFiles(settings: string): Promise<readonly string[]> {
   const file = join(cwd, 'lab.yaml');
   writeFileSync(file, `guests: { a: {}, b: {}, client: { cluster: false } }\nstorage: none\n${settings}\n`);
   writeFileSync(join(cwd, 'health.sh'), '#!/bin/sh\n');
-  const session = { file, host: `simulated:${cwd}/world`, env: createTestEnvironment(cwd) };
+  const session = { file, host: `simulated:${cwd}/world`, env: createTestEnvironment(cwd), places };
   const files = await withLabContext(session, (context) => collectDiagnosticFiles(context, ['a', 'client']));
   return [...files.keys()];
 }
