@@ -1,6 +1,7 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { getFileDestination } from '../../src/config/setup.ts';
+import { migrateLabFile } from '../../src/config/stored-format.ts';
 import { decodeText, file, noticeChange } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
 import { task } from '../../src/steps/task.ts';
@@ -42,7 +43,8 @@ export const withLeftoversReported = (lab: Lab, copyTask: Task): Task =>
 
     const copied = lab.guests.flatMap(({ name, setup }) => setup?.files.map(({ to }) => `${name} ${to}`) ?? []);
     const desired = [...listInstalledItems(lab.source, lab.existing), ...copied];
-    const installed = new Set([...recorded.split('\n'), ...listInstalledItems(decodeText(copy), lab.existing)]);
+    const applied = copy && migrateLabFile(decodeText(copy) ?? '');
+    const installed = new Set([...recorded.split('\n'), ...listInstalledItems(applied, lab.existing)]);
     const isInExistingGuest = (line: string) => lab.existing.some((guest) => line.startsWith(`${guest} `));
     const leftovers = [...installed].filter((line) => isInExistingGuest(line) && !desired.includes(line));
     const text = leftovers.map((line) => `${line}\n`).join('');

@@ -13,12 +13,6 @@ const formatHostClusterHint = (key: string) =>
   `clustering the hosts is no longer supported; remove ${key} ` +
   '(if the lab already has a host cluster, destroy the lab with version 1.0.0 first)';
 
-/** Drops `hostCluster: none`, which was the default in version 1.0.0 and has no effect. */
-export function dropLegacyHostClusterKey(data: unknown): unknown {
-  if (getValueAtPath(data, ['hostCluster']) !== 'none') return data;
-  return Object.fromEntries(Object.entries(data as object).filter(([key]) => key !== 'hostCluster'));
-}
-
 /** Returns an error with a migration hint for each removed 1.0.0 setting (docs/reference/stability.md). */
 export function validateNoRemovedSettings(data: unknown): readonly ConfigError[] {
   const guests = Object.keys(getValueAtPath(data, ['guests']) ?? {});

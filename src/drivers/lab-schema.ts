@@ -1,5 +1,3 @@
-import { dropLegacyHostClusterKey } from '../config/removed-settings.ts';
-import { migrateStoredLabFile } from '../config/renamed-settings.ts';
 import { type LabConfig, buildLabJsonSchema, buildLabSchema } from '../config/schema/index.ts';
 import { parseYamlSource } from '../config/yaml-source.ts';
 import { InvalidInputError } from '../model/errors.ts';
@@ -18,8 +16,7 @@ export const getLabJsonSchema = () => buildLabJsonSchema(driverNames);
 /** Parses lab.yaml without reading the files that it references. Returns undefined if it is invalid. */
 export function tryParseLabConfig(text: string): LabConfig | undefined {
   try {
-    const source = parseYamlSource(migrateStoredLabFile(text), 'lab.yaml');
-    return getLabSchema().safeParse(dropLegacyHostClusterKey(source.data)).data;
+    return getLabSchema().safeParse(parseYamlSource(text, 'lab.yaml').data).data;
   } catch (error) {
     if (error instanceof InvalidInputError) return undefined;
     throw error;

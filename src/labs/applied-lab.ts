@@ -1,7 +1,7 @@
 import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
 import { classifyEdits, type ConfigEdit } from '../config/classify-edits.ts';
-import { migrateStoredLabFile } from '../config/renamed-settings.ts';
+import { migrateLabFile } from '../config/stored-format.ts';
 import type { DiscoveredLabState } from '../config/resolve-lab.ts';
 import { parseSelectedLabFile } from './lab-file.ts';
 import { decodeText } from '../model/change.ts';
@@ -36,7 +36,7 @@ export function resolveAppliedLab(
   const hypervisor = session.hypervisor ?? (desired.machine ? desired.hypervisor : session.chosen.lastHypervisor);
   const found = { hypervisor: desired.hypervisor, ...discovered };
   try {
-    const copy = { ...session.chosen, name, source: migrateStoredLabFile(source) };
+    const copy = { ...session.chosen, name, source: migrateLabFile(source) };
     const resolve = parseSelectedLabFile(copy, { env: session.env, hypervisor });
     // The hosts' addresses were looked up in the desired subnet.
     const withoutAddresses = resolve({ ...found, addresses: undefined });

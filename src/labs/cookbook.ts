@@ -1,9 +1,13 @@
 import { createRequire } from 'node:module';
+import { basename } from 'node:path';
 import { quoteShellWord } from '../util/quote.ts';
 import { getLabStateDirectory } from './user-directories.ts';
 
 /** Returns the path of the bundled lab.yaml that `--cookbook` selects. */
 export const getCookbookFile = (): string => createRequire(import.meta.url).resolve('#cookbook');
+
+/** Whether a lab's project directory is the one with the cookbook's lab.yaml, in any installation of lab. */
+export const isCookbookDirectory = (directory: string | undefined): boolean => basename(directory ?? '') === 'examples';
 
 /** Returns the simulated dom0's directory. Lab names cannot contain a dot, so it cannot collide with a lab's. */
 export const getCookbookDirectory = (env?: NodeJS.ProcessEnv): string =>

@@ -5,6 +5,8 @@ import { type Change, file, decodeText } from '../model/change.ts';
 import { readIfReachable } from '../model/errors.ts';
 import type { HostName, HostPool } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';
+import { isCookbookDirectory } from './cookbook.ts';
+import type { LabRegistryEntry } from './registry.ts';
 
 /**
  * Separates the user from the project directory: `ada@laptop in /home/ada/demo`. Without a lab.yaml, only the user
@@ -29,9 +31,14 @@ export class LabCreatorFile {
   readonly on: HostName;
   readonly path: string;
   readonly #currentCreator: string;
+  readonly #isCookbook: boolean;
 
-  /** @param labYaml - the path to lab.yaml, or undefined for the default lab */
-  constructor(on: HostName, path: string, labYaml: string | undefined) {
+  constructor(
+    on: HostName,
+    path: string,
+    { file: labYaml, isCookbook }: Pick<LabRegistryEntry, 'file' | 'isCookbook'>,
+  ) {
+    this.#isCookbook = isCookbook === true;
     this.on = on;
     this.path = path;
     const user = `${getUsername()}@${hostname()}`;
@@ -39,14 +46,21 @@ export class LabCreatorFile {
       labYaml !== undefined && existsSync(labYaml) ? `${user}${separator}${dirname(realpathSync(labYaml))}` : user;
   }
 
+  /** Reads the recorded creator. Returns undefined if there is none, or if the host is unreachable. */
+  async read(hosts: HostPool): Promise<{ readonly text: string; readonly directory: string | undefined } | undefined> {
+    const text = decodeText(await readIfReachable(() => hosts.host(this.on).readFile(this.path)))?.trimEnd();
+    return text === undefined ? undefined : { text, directory: parseCreatorDirectory(text) };
+  }
+
   /** Returns the recorded creator if it is another user, or this user in another directory that still exists. */
   async readOtherCreator(hosts: HostPool): Promise<string | undefined> {
-    const creator = decodeText(await readIfReachable(() => hosts.host(this.on).readFile(this.path)))?.trimEnd();
-    if (creator === undefined || creator === this.#currentCreator) return undefined;
-    const [user] = creator.split(separator);
-    const directory = parseCreatorDirectory(creator);
-    const isSameUser = user === this.#currentCreator.split(separator)[0];
-    return isSameUser && (directory === undefined || !existsSync(directory)) ? undefined : creator;
+    const creator = await this.read(hosts);
+    if (creator === undefined || creator.text === this.#currentCreator) return undefined;
+    const { text, directory } = creator;
+    if (text.split(separator)[0] !== this.#currentCreator.split(separator)[0]) return text;
+    // An upgrade may install lab, and with it the cookbook, next to the old version.
+    if (this.#isCookbook && isCookbookDirectory(directory)) return undefined;
+    return directory !== undefined && existsSync(directory) ? text : undefined;
   }
 
   /** Plans the changes that bring the file up to date. */

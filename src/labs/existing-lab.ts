@@ -4,7 +4,7 @@ import type { Lab } from '../config/lab.ts';
 import { DEFAULT_LAB_NAME } from '../config/schema/values.ts';
 import { filterByHost, findNearestLabFile, getStoredLabConfig, type SelectedLab } from './find-lab.ts';
 import { formatLabLocation, parseHostLocation } from './host-location.ts';
-import { readLabRegistry, directoryJournalName } from './registry.ts';
+import { readLabRegistry, readUnusableLabEntries, directoryJournalName } from './registry.ts';
 import { InvalidInputError } from '../model/errors.ts';
 import { indentLines } from '../util/text.ts';
 import { readUserText } from '../util/user-files.ts';
@@ -43,6 +43,9 @@ async function findAppliedLabFile(session: Session): Promise<SelectedLab | undef
     .filter((entry) => file === undefined || entry.file === realpathSync(file))
     .filter(({ name, isRenamed }) => name === (session.name ?? (isRenamed ? name : (writtenName ?? name))))
     .filter(({ directory }) => !config || config.directory === directory);
+  // An unusable entry could match as well.
+  const unusable = filterByHost(session, readUnusableLabEntries(session.env));
+  if (unusable.some(({ name }) => name === matching[0]?.name)) return undefined;
   if (matching[0]) return matching.length === 1 ? getStoredLabConfig(matching[0]) : undefined;
   // The registry does not list the labs in a directory, and opening one that has none would create its host.
   const where = parseHostLocation(session.host, '--host');

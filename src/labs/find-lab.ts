@@ -2,12 +2,13 @@ import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSyn
 import { dirname, join, relative } from 'node:path';
 import { DEFAULT_LAB_SOURCE, type Lab, type ParsedLabFile } from '../config/lab.ts';
 import { readUserText } from '../util/user-files.ts';
-import { migrateStoredLabFile } from '../config/renamed-settings.ts';
+import { migrateLabFile } from '../config/stored-format.ts';
 import { createLabResolver, parseLabFile } from './parse-lab.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import { invalidInput } from '../model/errors.ts';
 import { parseCreatorDirectory, localCreatorFileName } from './creator-file.ts';
-import { getFirstHostLocation, type LabRegistryEntry, readLabRegistry } from './registry.ts';
+import { getFirstHostLocation, type LabRegistryEntry, readLabRegistry, readUnusableLabEntries } from './registry.ts';
+import { hasShippedDefinition } from './shipped-definitions.ts';
 import { parseHostLocation, formatLabLocation, formatHostLocation } from './host-location.ts';
 import { clusterNameSchema } from '../config/schema/values.ts';
 import { adaptCookbookToHost } from './cookbook.ts';
@@ -46,8 +47,10 @@ export interface SelectedLab {
   readonly source: string;
   /** Set if selecting the lab has required parsing `source`. */
   readonly parsed?: ParsedLabFile;
-  /** Whether `source` is the registry's copy, used when the file no longer describes this lab. */
+  /** Whether `source` is a stored copy, used when the file no longer describes this lab. */
   readonly isCopy?: boolean;
+  /** Whether the lab is the cookbook's, however it was selected. */
+  readonly isCookbook?: boolean;
   /** The name override, from this command or from the `lab up` that created the lab. */
   readonly name?: string;
   /** The `--host` value, from this command or from the `lab up` that created the lab. */
@@ -74,6 +77,7 @@ const labFileName = 'lab.yaml';
  * Finds the lab selected by the options and the current directory, without connecting to any host.
  * @param entries - all of the user's registry entries
  * @throws InvalidInputError
+ * @throws RefusedError if the lab's registry entry is unusable
  */
 export function findLab(selection: LabSelector, entries = readLabRegistry(selection.env)): SelectedLab {
   if (selection.chosen) return selection.chosen;
@@ -144,18 +148,23 @@ function selectByFile(
   selection: LabSelector,
   allEntries: readonly LabRegistryEntry[],
 ): SelectedLab {
+  const cookbookEntries = selection.cookbook ? allEntries.filter(({ isCookbook }) => isCookbook) : [];
+  const cookbookEntry = getUniqueEntry(filterByHost(selection, cookbookEntries));
+  if (cookbookEntry) return { ...getStoredLabConfig(cookbookEntry), file };
   const source = file === undefined ? DEFAULT_LAB_SOURCE[0] : readUserText(file, 'lab.yaml');
   const chosen = {
     file,
     source: selection.cookbook ? adaptCookbookToHost(source, selection.host) : source,
     host: selection.host,
+    isCookbook: selection.cookbook || undefined,
   };
   const realFile = file && realpathSync(file);
   // A registry entry still applies after its lab.yaml has moved to another directory.
   const hasMoved = (entry: LabRegistryEntry) =>
     entry.file !== undefined && !existsSync(entry.file) && entry.source === chosen.source;
   const fileEntries = allEntries.filter((entry) => entry.file === realFile || hasMoved(entry));
-  if (fileEntries.length === 0 && selection.name === undefined) return chosen;
+  const unusable = filterByHost(selection, readUnusableLabEntries(selection.env));
+  if (fileEntries.length === 0 && unusable.length === 0 && selection.name === undefined) return chosen;
   const config = resolveCandidate(chosen, selection);
   const name = resolveName(
     config,
@@ -165,12 +174,17 @@ function selectByFile(
   const entries = fileEntries.filter((entry) => entry.name === name);
   const hasRememberedHost = ({ host, writtenHost }: LabRegistryEntry) =>
     selection.host === undefined && host !== undefined && writtenHost === config.firstHost.at;
-  const entry =
-    entries.find(({ where }) => where === formatLabLocation(config)) ??
-    getUniqueEntry(entries.filter(hasRememberedHost));
+  const exactEntry = entries.find(({ where }) => where === formatLabLocation(config));
+  // An unusable entry may hold this lab's `--host` or, if it mentions this file, its `--name`.
+  const mayHoldName = (text: string) =>
+    selection.name === undefined && realFile !== undefined && text.includes(JSON.stringify(realFile));
+  const suspect = unusable.find((other) => other.name === name || mayHoldName(other.text));
+  if (suspect && !exactEntry) throw suspect.error;
+  const entry = exactEntry ?? getUniqueEntry(entries.filter(hasRememberedHost));
   const otherName = name === config.name ? undefined : name;
   const host = selection.host ?? entry?.host;
-  return { ...chosen, parsed: config.getFile(), name: otherName, host, lastHypervisor: entry?.hypervisor };
+  const kept = entry && hasShippedDefinition(chosen) ? { source: getStoredLabConfig(entry).source } : {};
+  return { ...chosen, ...kept, parsed: config.getFile(), name: otherName, host, lastHypervisor: entry?.hypervisor };
 }
 
 /**
@@ -198,16 +212,23 @@ function resolveName(config: Lab, selection: LabSelector, entries: readonly LabR
 /**
  * Finds a registry entry by lab name, using `--host` to disambiguate.
  * @throws InvalidInputError if several entries match
+ * @throws RefusedError if an unusable entry matches
  */
-export const findRegistryEntryByName = (
+export function findRegistryEntryByName(
   name: string,
   selection: LabSelector,
   entries: readonly LabRegistryEntry[],
-): LabRegistryEntry | undefined =>
-  getUniqueEntry(filterByHost(selection, entries).filter((entry) => entry.name === name));
+): LabRegistryEntry | undefined {
+  const unusable = filterByHost(selection, readUnusableLabEntries(selection.env)).find((entry) => entry.name === name);
+  if (unusable) throw unusable.error;
+  return getUniqueEntry(filterByHost(selection, entries).filter((entry) => entry.name === name));
+}
 
 /** Filters registry entries by `--host`, if it was given. */
-export function filterByHost({ host }: LabSelector, entries: readonly LabRegistryEntry[]): readonly LabRegistryEntry[] {
+export function filterByHost<T extends Pick<LabRegistryEntry, 'where'>>(
+  { host }: LabSelector,
+  entries: readonly T[],
+): readonly T[] {
   const where = host && formatHostLocation(parseHostLocation(host, '--host'));
   return entries.filter((entry) => where === undefined || entry.where.split(', ').includes(where));
 }
@@ -226,7 +247,9 @@ function getUniqueEntry(entries: readonly LabRegistryEntry[]): LabRegistryEntry 
 
 /** Returns the lab config that the last `lab up` stored in a registry entry. */
 export const getStoredLabConfig = ({
+  format,
   file,
+  isCookbook,
   source,
   name,
   isRenamed,
@@ -234,7 +257,8 @@ export const getStoredLabConfig = ({
   hypervisor,
 }: LabRegistryEntry): SelectedLab => ({
   file,
-  source: migrateStoredLabFile(source),
+  isCookbook,
+  source: migrateLabFile(source, format),
   isCopy: file !== undefined,
   name: isRenamed ? name : undefined,
   host,
@@ -244,7 +268,7 @@ export const getStoredLabConfig = ({
 /** Selects an entry's original lab.yaml if it still describes the same lab, and the stored copy otherwise. */
 function selectByEntry(entry: LabRegistryEntry, selection: LabSelector): SelectedLab {
   const copy = getStoredLabConfig(entry);
-  if (entry.file === undefined || !existsSync(entry.file)) return copy;
+  if (entry.file === undefined || hasShippedDefinition(entry) || !existsSync(entry.file)) return copy;
   const original = { ...copy, source: readUserText(entry.file, 'lab.yaml'), isCopy: false };
   const lab = resolveCandidate(original, selection);
   return lab.name === entry.name && formatLabLocation(lab) === entry.where && lab.directory === entry.directory

@@ -1,7 +1,12 @@
 import { dirname } from 'node:path';
 import { LabError } from '../model/errors.ts';
-import type { LabRegistryEntry, MachineRegistryEntry } from './registry.ts';
-import type { HostAccessOptions } from './session.ts';
+import {
+  type LabRegistryEntry,
+  type MachineRegistryEntry,
+  readUnusableLabEntries,
+  readUnusableMachineEntries,
+} from './registry.ts';
+import { emitNotice, type Session } from './session.ts';
 import type { PlaceEntry } from './place.ts';
 
 /** A row of `lab list`. Its keys are public through `lab list --json` and must not be renamed. */
@@ -48,26 +53,39 @@ const responseTimeoutMs = 2200;
 
 /**
  * Lists the user's labs by name, with their states. Hosts are queried in parallel, and ssh never prompts.
+ * A notice reports each unusable registry entry.
  * @param servers - additional servers to query
  */
-export async function listLabs(
-  access: HostAccessOptions,
-  servers: readonly MachineRegistryEntry[] = [],
-): Promise<LabListing> {
+export async function listLabs(session: Session, servers: readonly MachineRegistryEntry[] = []): Promise<LabListing> {
   const deadline = AbortSignal.timeout(responseTimeoutMs);
   const list = async ({ load }: PlaceEntry) =>
-    (await (await load()).provider.listLabs?.(access, deadline, servers)) ?? [];
-  const listings = (await Promise.all(access.places.map(list))).flat();
+    (await (await load()).provider.listLabs?.(session, deadline, servers)) ?? [];
+  const listings = (await Promise.all(session.places.map(list))).flat();
+  const found = listings.flatMap(({ labs }) => labs);
+  const unusable = readUnusableLabEntries(session.env);
+  for (const { error } of [...unusable, ...readUnusableMachineEntries(session.env)])
+    emitNotice(session, error.explain(String));
+  const unread = unusable
+    .map(({ name, where }): ListedLab => ({ name, state: 'unknown', host: formatListedHost(where) }))
+    .filter((row) => !found.some(({ name, host }) => name === row.name && host === row.host));
   return {
-    labs: listings.flatMap(({ labs }) => labs).toSorted((a, b) => a.name.localeCompare(b.name)),
+    labs: [...found, ...unread].toSorted((a, b) => a.name.localeCompare(b.name)),
     others: listings.flatMap(({ others }) => others),
   };
 }
 
+const formatListedHost = (where: string) => (['sandbox', 'local'].includes(where) ? 'here' : where);
+
 /** Builds a row from the registry entry alone. */
 export function toListedLab({ name, guests, hypervisor, where, file }: LabRegistryEntry): ListedLab {
-  const host = ['sandbox', 'local'].includes(where) ? 'here' : where;
-  return { name, state: 'unknown', guests, hypervisor, host, directory: file && dirname(file) };
+  return {
+    name,
+    state: 'unknown',
+    guests,
+    hypervisor,
+    host: formatListedHost(where),
+    directory: file && dirname(file),
+  };
 }
 
 /** Builds the rows of labs whose host could not be read. Rethrows an error that is a bug. */

@@ -7,6 +7,7 @@ import { readAppliedLabFile, resolveAppliedLab, selectExistingLab } from './appl
 import type { LabContext, OpenContextOptions } from './context.ts';
 import { LabCreatorFile } from './creator-file.ts';
 import { findLab, getLabFilePath } from './find-lab.ts';
+import { assertHostFormatSupported } from './host-format.ts';
 import { createInvalidHostError, parseHostLocation } from './host-location.ts';
 import { parseSelectedLabFile } from './lab-file.ts';
 import { createLockTaker } from './lab-lock.ts';
@@ -14,6 +15,7 @@ import { explainErrorIfLabAbsent } from './lab-not-found.ts';
 import { readGuestsAndHostAddresses } from './read-hosts.ts';
 import { type LabRegistryEntry, findLabRegistryEntry, getLabJournalPath, readLabRegistry } from './registry.ts';
 import { type ResolvedSession, type Session, assertNotInterrupted, emitNotice } from './session.ts';
+import { findKeptDefinition, hasShippedDefinition } from './shipped-definitions.ts';
 
 /**
  * Opens a context, runs `work` and closes the connections, which also releases the lock.
@@ -38,6 +40,7 @@ export async function withLabContext<T>(
 /**
  * Selects a lab, loads its lab.yaml, connects to its hosts and resolves it. The caller must close `hosts`.
  * @throws InvalidInputError
+ * @throws NewerFormatError if a newer version of lab has updated the lab
  * @throws LockHeldError if the lock is requested, and another run holds it
  */
 export async function openLabContext(baseSession: Session, options: OpenContextOptions = {}): Promise<LabContext> {
@@ -69,6 +72,7 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
     const reachable = located.hosts.filter(({ name }) => !unreachableHosts.has(name));
     const takeLock = createLockTaker({ session, place, unreachableHosts }, options);
     if (options.locked) await takeLock();
+    await assertHostFormatSupported(place, unreachableHosts);
 
     // 4. Resolve the lab against the existing guests. They keep their addresses, so logins cannot be set up earlier.
     const digests = await place.inspectHosts(reachable, options);
@@ -78,6 +82,16 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
       readGuestsAndHostAddresses(hosts, located, reachable),
       readAppliedLabFile(hosts.host((reachable[0] ?? located.firstHost).name), located, fallback),
     ]);
+    const creatorFile = new LabCreatorFile(place.machines[0], place.creatorPath, session.chosen);
+    // The registry does not list the labs in a directory, so only now is it known which definition such a lab keeps.
+    const isUnlisted = parseHostLocation(located.firstHost.at, '--host').is === 'directory';
+    if (isUnlisted && hasShippedDefinition(session.chosen) && !session.chosen.isCopy) {
+      const source = findKeptDefinition(session.chosen, appliedSource, await creatorFile.read(hosts));
+      if (source !== undefined) {
+        await hosts.close();
+        return openLabContext({ ...session, chosen: { ...session.chosen, source, isCopy: true } }, options);
+      }
+    }
     const found = { ...discovery, ...guests };
     const desired = applyOciDigests(resolveLab(found), digests);
     const getAppliedLab = () => resolveAppliedLab(session, appliedSource, desired, found);
@@ -86,7 +100,6 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
     if (options.builds) await place.assertWithinLimits(lab);
 
     const journal = new Journal(getLabJournalPath(lab, session.env), (message) => emitNotice(session, message));
-    const creatorFile = new LabCreatorFile(place.machines[0], place.creatorPath, session.chosen.file);
     const connected = { place, hosts, unreachableHosts, isOff: poweredOff.size > 0, timeoutScale, pause, takeLock };
     return { session, lab, getAppliedLab, journal, creatorFile, ...connected };
   } catch (original) {

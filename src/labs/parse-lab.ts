@@ -8,8 +8,6 @@ import { validateMounts, resolveMounts } from '../config/mounts.ts';
 import { validateLanOnUserHosts, resolveNetworkSpecs } from '../config/networks.ts';
 import { resolveOciArchivePaths } from '../config/oci.ts';
 import { validateFenceOptions } from '../config/fence-options.ts';
-import { validateNoRemovedSettings, dropLegacyHostClusterKey } from '../config/removed-settings.ts';
-import { findRenamedKeys } from '../config/renamed-settings.ts';
 import { validateLabSpec } from '../config/validate-spec.ts';
 import type { LabConfig, LabSpec } from '../config/schema/index.ts';
 import { createGuestSetupResolver } from '../config/setup.ts';
@@ -31,10 +29,7 @@ type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices' | 'virtualIps'
  */
 export function parseLabFile(text: string, file: string): ParsedLabFile {
   const yaml = parseYamlSource(text, file);
-  const data = dropLegacyHostClusterKey(yaml.data);
-  const obsoleteKeyErrors = [...validateNoRemovedSettings(data), ...findRenamedKeys(yaml)];
-  if (obsoleteKeyErrors.length > 0) throw toInvalidInputError(yaml, obsoleteKeyErrors);
-  const { data: config, error } = getLabSchema().safeParse(data, { reportInput: true, jitless: true });
+  const { data: config, error } = getLabSchema().safeParse(yaml.data, { reportInput: true, jitless: true });
   if (!config) throw toInvalidInputError(yaml, zodIssuesToConfigErrors(error.issues));
   if (config.network && config.networks)
     throw toInvalidInputError(yaml, [

@@ -2,9 +2,13 @@ import { hash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { rename, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { unescape } from 'node:querystring';
 import * as z from 'zod';
 import type { Lab } from '../config/lab.ts';
+import { assertFormatSupported, migrateLabEntry, NewerFormatError, STORED_FORMAT } from '../config/stored-format.ts';
+import { type LabError, RefusedError } from '../model/errors.ts';
 import { createDirectory } from '../util/create-directory.ts';
+import { quoteShellWord } from '../util/quote.ts';
 import { formatLabLocation, parseHostLocation } from './host-location.ts';
 import { getLabStateDirectory } from './user-directories.ts';
 
@@ -14,7 +18,12 @@ import { getLabStateDirectory } from './user-directories.ts';
  * (places/sandbox/directory.ts).
  */
 
+/** The one key that every format must keep. */
+const versionedSchema = z.looseObject({ format: z.int().nonnegative().default(0) });
+
 const labEntrySchema = z.object({
+  /** The format in which `source` was stored. `writeRegistryEntry` sets it. */
+  format: z.number().optional(),
   name: z.string(),
   /** Set if the name came from `--name` rather than lab.yaml. */
   isRenamed: z.boolean().optional(),
@@ -37,6 +46,8 @@ const labEntrySchema = z.object({
   guests: z.number(),
   /** The real path of lab.yaml. Undefined for the default lab. */
   file: z.string().optional(),
+  /** Set if `file` is the one that `--cookbook` selects. */
+  isCookbook: z.boolean().optional(),
   /** A copy of lab.yaml, in case the project is deleted or the lab is renamed. */
   source: z.string(),
 });
@@ -51,6 +62,16 @@ const machineEntrySchema = labEntrySchema.pick({ where: true, directory: true })
  * and is removed by `lab prune`.
  */
 export type MachineRegistryEntry = z.infer<typeof machineEntrySchema>;
+
+/** A registry entry that is damaged or has a newer format. */
+export interface UnusableEntry {
+  /** Names the file, and says what to do. */
+  readonly error: LabError;
+  readonly text: string;
+}
+
+/** The entry's path still tells which lab it belongs to. */
+export type UnusableLabEntry = UnusableEntry & Pick<LabRegistryEntry, 'name' | 'where'>;
 
 type Environment = NodeJS.ProcessEnv | undefined;
 
@@ -122,10 +143,25 @@ const machinesDirectory = (env: Environment) => getLabStateDirectory('known.mach
 export const machineRegistryEntryPath = ({ where, directory = '' }: MachineRegistryEntry, env: Environment): string =>
   join(machinesDirectory(env), `${encodeURIComponent(where + directory)}.json`);
 
-/** Reads the registry entries for all of the user's labs. */
-export function readLabRegistry(env: Environment): readonly LabRegistryEntry[] {
-  const names = listDirectory(getLabStateDirectory('', env));
-  return names.flatMap((name) => readEntries(getLabStateDirectory(name, env), labEntrySchema));
+/** Reads the usable registry entries for all of the user's labs. `findLab` refuses the labs that have another. */
+export const readLabRegistry = (env: Environment): readonly LabRegistryEntry[] =>
+  readLabEntries(env).filter((entry): entry is LabRegistryEntry => !('error' in entry));
+
+/** Reads the entries that `readLabRegistry` omits. */
+export const readUnusableLabEntries = (env: Environment): readonly UnusableLabEntry[] =>
+  readLabEntries(env).filter((entry) => 'error' in entry);
+
+function readLabEntries(env: Environment): readonly (LabRegistryEntry | UnusableLabEntry)[] {
+  const names = listDirectory(getLabStateDirectory('', env)).filter((name) => !name.includes('.'));
+  return names.flatMap((name) =>
+    listEntryPaths(getLabStateDirectory(name, env)).flatMap<LabRegistryEntry | UnusableLabEntry>((path) => {
+      const where = unescape(basename(path, '.json'));
+      const up = `lab up --name ${name} --host ${quoteShellWord(getFirstHostLocation(where))}`;
+      const hint = `to register the lab again, run this in its project: rm ${quoteShellWord(path)} && ${up}`;
+      const entry = readEntry(path, hint, (data) => labEntrySchema.parse(migrateLabEntry(data, data.format)));
+      return entry && 'error' in entry ? { ...entry, name, where } : (entry ?? []);
+    }),
+  );
 }
 
 /** Finds the entry that matches a lab's name and location. Returns undefined before the first `lab up` there. */
@@ -135,9 +171,19 @@ export const findLabRegistryEntry = (
 ): LabRegistryEntry | undefined =>
   entries.find(({ name, where }) => name === lab.name && where === formatLabLocation(lab));
 
-/** Reads the registry entries for all machines that have hosted the user's labs. */
+/** Reads the usable registry entries for all machines that have hosted the user's labs. */
 export const readMachineRegistry = (env: Environment): readonly MachineRegistryEntry[] =>
-  readEntries(machinesDirectory(env), machineEntrySchema);
+  readMachineEntries(env).filter((entry): entry is MachineRegistryEntry => !('error' in entry));
+
+/** Reads the entries that `readMachineRegistry` omits. */
+export const readUnusableMachineEntries = (env: Environment): readonly UnusableEntry[] =>
+  readMachineEntries(env).filter((entry) => 'error' in entry);
+
+const readMachineEntries = (env: Environment): readonly (MachineRegistryEntry | UnusableEntry)[] =>
+  listEntryPaths(machinesDirectory(env)).flatMap((path) => {
+    const hint = 'delete the file; the next lab up on that machine writes it again';
+    return readEntry(path, hint, (data) => machineEntrySchema.parse(data)) ?? [];
+  });
 
 /**
  * Lists a directory, or returns nothing if it is unreadable. It may belong to root, whose labs `lab list` finds
@@ -151,26 +197,44 @@ function listDirectory(directory: string): readonly string[] {
   }
 }
 
-function readEntries<T>(directory: string, schema: z.ZodType<T>): readonly T[] {
-  const paths = listDirectory(directory).flatMap((name) => (name.endsWith('.json') ? join(directory, name) : []));
-  return paths.flatMap((path) => {
-    try {
-      return [schema.parse(JSON.parse(readFileSync(path, 'utf8')))];
-    } catch {
-      return []; // The entry is corrupt or was just removed. The next `lab up` rewrites it.
-    }
-  });
+const listEntryPaths = (directory: string): readonly string[] =>
+  listDirectory(directory).flatMap((name) => (name.endsWith('.json') ? join(directory, name) : []));
+
+/**
+ * @param hint - what to do if the entry is damaged
+ * @returns undefined if the entry has just been removed, or belongs to another user
+ */
+function readEntry<T>(
+  path: string,
+  hint: string,
+  parse: (data: z.infer<typeof versionedSchema>) => T,
+): T | UnusableEntry | undefined {
+  let text = '';
+  try {
+    text = readFileSync(path, 'utf8');
+    const data = versionedSchema.parse(JSON.parse(text));
+    assertFormatSupported(data.format, path);
+    return parse(data);
+  } catch (error) {
+    if (error instanceof NewerFormatError) return { error, text };
+    if (['ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    // The parser's own message could quote a password from the copy of lab.yaml.
+    return { error: new RefusedError(`the registry entry ${path} is damaged`, hint), text };
+  }
 }
 
 /**
  * Writes a registry entry atomically. Only the user can read it because lab.yaml may contain passwords.
+ * @throws NewerFormatError instead of overwriting a newer entry
  * @throws the underlying filesystem error
  */
 export async function writeRegistryEntry(path: string, entry: LabRegistryEntry | MachineRegistryEntry): Promise<void> {
+  const existing = readEntry(path, '', () => undefined);
+  if (existing?.error instanceof NewerFormatError) throw existing.error;
   const tempPath = `${path}.${process.pid}`;
   createDirectory(dirname(path), 0o700);
   try {
-    await writeFile(tempPath, `${JSON.stringify(entry)}\n`, { mode: 0o600 });
+    await writeFile(tempPath, `${JSON.stringify({ ...entry, format: STORED_FORMAT })}\n`, { mode: 0o600, flush: true });
     await rename(tempPath, path);
   } finally {
     await rm(tempPath, { force: true });

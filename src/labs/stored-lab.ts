@@ -1,5 +1,5 @@
 import { getHostPaths } from '../config/paths.ts';
-import { migrateStoredLabFile } from '../config/renamed-settings.ts';
+import { migrateLabFile } from '../config/stored-format.ts';
 import { findRegistryEntryByName, getStoredLabConfig, type SelectedLab } from './find-lab.ts';
 import { loadLabConfig } from './lab-file.ts';
 import { readLabRegistry } from './registry.ts';
@@ -21,6 +21,7 @@ const createPlaceholder = (name: string, { host }: Session): SelectedLab => ({
  * could have altered it to make lab delete local files.
  * @returns undefined if there is no usable copy
  * @throws InvalidInputError if the name is invalid
+ * @throws RefusedError if the copy cannot be migrated
  */
 export function loadLabFromHost(name: string, session: Session): Promise<SelectedLab | undefined> {
   const readCopy = async ({ lab, hosts, place }: LabContext) => {
@@ -28,13 +29,11 @@ export function loadLabFromHost(name: string, session: Session): Promise<Selecte
     const source = decodeText(await hosts.host(lab.firstHost.name).readFile(getHostPaths(lab).lab));
     if (!source) return undefined;
     try {
-      const copy = { file: 'lab.yaml on the host', source: migrateStoredLabFile(source), host: session.host, name };
+      const copy = { file: 'lab.yaml on the host', source: migrateLabFile(source), host: session.host, name };
       loadLabConfig({ ...session, chosen: copy });
       return copy;
     } catch (error) {
-      // A host cluster created by version 1.0.0 would restart the guests as they were being removed.
-      const hasHostCluster = /hostCluster\W+pacemaker/.test(source);
-      if (error instanceof InvalidInputError && !hasHostCluster) return undefined; // The copy is corrupt.
+      if (error instanceof InvalidInputError) return undefined; // The copy is corrupt.
       throw error;
     }
   };

@@ -11,6 +11,7 @@ import {
   formatDestroyCommand,
   labRegistryEntryPath,
   readLabRegistry,
+  readUnusableLabEntries,
   writeRegistryEntry,
 } from '../labs/registry.ts';
 import { type Session, emitNotice } from '../labs/session.ts';
@@ -29,6 +30,9 @@ export async function registerLab(context: LabContext, traits: Pick<LabRegistryE
   const previous = findLabRegistryEntry(context.lab, entries);
   const sameFileEntries = entries.filter(({ file }) => file === entry.file);
   if (entry.isRenamed) entry.isFirstOfFile = previous ? previous.isFirstOfFile : sameFileEntries.length === 0;
+  // This lab may seem new only because its entry is damaged beyond recognition.
+  if (!previous)
+    for (const { error } of readUnusableLabEntries(session.env)) emitNotice(session, error.explain(String));
   if (!previous)
     for (const other of sameFileEntries)
       emitNotice(
@@ -51,7 +55,7 @@ export async function writeEntryOrWarn(
 }
 
 function describeLab({ session: { chosen }, lab }: LabContext): Omit<LabRegistryEntry, 'isSandbox'> {
-  const { file, source, host } = chosen;
+  const { file, isCookbook, source, host } = chosen;
   const withoutHost = { ...chosen, parsed: lab.getFile(), host: undefined };
   return {
     name: lab.name,
@@ -64,6 +68,7 @@ function describeLab({ session: { chosen }, lab }: LabContext): Omit<LabRegistry
     directory: lab.directory,
     guests: lab.guests.length,
     file: file && (existsSync(file) ? realpathSync(file) : resolve(file)),
+    isCookbook,
     source,
   };
 }

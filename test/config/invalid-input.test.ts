@@ -21,11 +21,6 @@ const NAMES =
 const KEYS =
   'name, host, hosts, directory, hypervisor, toolstack, system, guests, setup, mounts, mirror, ' +
   'proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster, annotate';
-const cloudImageHint =
-  'set image.install to {debian: bookworm} (containers can also use a custom image through image.oci)';
-const hostClusterHint = (key: string) =>
-  `clustering the hosts is no longer supported; remove ${key} ` +
-  '(if the lab already has a host cluster, destroy the lab with version 1.0.0 first)';
 const HOSTNAME_HINT = '  hostnames are case-insensitive, and underscores in guest names become hyphens';
 const GUESTS =
   '1 to 32 guests, given as a count, a list of names such as [molly, rei], or a mapping such as {molly: ' +
@@ -198,36 +193,6 @@ describe('an invalid value', () => {
     [
       `${guests}image: {install: {debian: bookworm, sha256: ${'a'.repeat(64)}}}`,
       ['lab.yaml:2:37: image.install.sha256: unknown key; valid keys: debian'],
-    ],
-    [
-      `${guests}hosts: {a1: {at: local, fence: {agent: fence_ipmilan}}}\nhostCluster: pacemaker`,
-      [
-        'lab.yaml:2:25: hosts.a1.fence: this key has been removed',
-        `  ${hostClusterHint('hosts.a1.fence')}`,
-        'lab.yaml:3:1: hostCluster: this key has been removed',
-        `  ${hostClusterHint('hostCluster')}`,
-      ],
-    ],
-    ...['red-hat-9', 'suse'].map((system): [string, string[]] => [
-      `${guests}system: ${system}`,
-      [
-        `lab.yaml:2:9: system: "${system}" is no longer supported; supported values: debian, red-hat-5`,
-        `  remove the "system" key and ${cloudImageHint}`,
-      ],
-    ]),
-    [
-      `${guests}image: {install: {cloud: /x, sha256: ${'a'.repeat(64)}}}`,
-      [
-        'lab.yaml:2:19: image.install.cloud: this key has been removed',
-        `  cloud images are no longer supported; ${cloudImageHint}`,
-      ],
-    ],
-    [
-      'guests: {a: {image: {install: {cloud: /x}}}}',
-      [
-        'lab.yaml:1:32: guests.a.image.install.cloud: this key has been removed',
-        `  cloud images are no longer supported; ${cloudImageHint}`,
-      ],
     ],
     [
       `${guests}image: {install: maybe}`,

@@ -5,7 +5,6 @@ import { buildRecipeChapters } from '../../recipes/index.ts';
 import { findVirtdConfigMismatch } from '../../src/drivers/fencing/fence-virtd/checks.ts';
 import { renderFenceVirtConf } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
-import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 import { createResolver } from '../lab-resolver.ts';
 
 const userHostsYaml = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu:///system}
@@ -57,15 +56,6 @@ test('several hosts need KVM, and lab assumes KVM until it has read the hosts', 
   const resolveLab = (hypervisor?: string) => createResolver(text, 'lab.yaml', hypervisor)();
   expect(resolveLab().hypervisor).toBe('kvm');
   expect(() => resolveLab('xen')).toThrow('change the hypervisor from "xen" to "kvm"');
-});
-
-test('hostCluster: none, the 1.0.0 default, has no effect', () => {
-  const resolveLab = (extraYaml: string) => ({
-    ...createKvmResolver(`${userHostsYaml}{a: {}}\n${extraYaml}`)(),
-    source: '',
-  });
-  expect(resolveLab('hostCluster: none')).toEqual(resolveLab(''));
-  expect(tryParseLabConfig('guests: 2\nhostCluster: none')).toEqual(tryParseLabConfig('guests: 2'));
 });
 
 test('while a host is unreachable, lab destroy keeps the disks and the keys on the first host', () => {

@@ -325,7 +325,7 @@ describe('destroy --name', () => {
       'name: dogs\nguests: [rex]\nhostCluster: pacemaker\n',
     );
     await expect(loadLabByName('dogs', hostOptions(world))).rejects.toThrow(
-      'lab.yaml on the host:3:1: hostCluster: this key has been removed',
+      'the lab was built with "hostCluster: pacemaker"',
     );
   });
 

@@ -3,7 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getDefaultHypervisorName, getDrivers } from '../../drivers/index.ts';
 import { parseDom0State, readXenToolstack } from '../../facts/dom0.ts';
-import type { Lab } from '../../config/lab.ts';
+import { readOtherBridgeSubnet } from '../../facts/host-address.ts';
+import { type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { LabError, getErrorMessage } from '../../model/errors.ts';
 import { parseHostLocation } from '../../labs/host-location.ts';
 import { getHostPaths } from '../../config/paths.ts';
@@ -31,7 +32,8 @@ const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { 
 
 /** Provides a simulated host whose state is stored in a directory: `--host simulated:DIR`. */
 export const provider: PlaceProvider = {
-  async discover(lab) {
+  async discover(lab, session) {
+    if (session.cookbook) await removeOutdatedCookbookHost(lab, session);
     const { openSimulatedHosts, readXenCapabilities } = await loadSimulator();
     const capabilities = readXenCapabilities(getSimulatorDirectory(lab));
     // A new simulated host is created with whichever hypervisor lab.yaml requires.
@@ -72,6 +74,19 @@ export const provider: PlaceProvider = {
   },
   listLabs: async (access) => ({ labs: await readSimulatedCookbookLab(access), others: [] }),
 };
+
+/**
+ * The cookbook's own dom0 is created to suit the cookbook's definition. Once it has no lab, a dom0 that suits an
+ * earlier definition makes way for a new one (labs/shipped-definitions.ts).
+ */
+async function removeOutdatedCookbookHost(lab: Lab, { env }: HostAccessOptions): Promise<void> {
+  const directory = getSimulatorDirectory(lab);
+  if (directory !== getCookbookDirectory(env) || !existsSync(join(directory, 'state.json'))) return;
+  const { hosts } = await (await loadSimulator()).openSimulatedHosts(directory, lab);
+  const dom0 = hosts.host(lab.firstHost.name);
+  if (await dom0.stat(getHostPaths(lab).state)) return;
+  if (await readOtherBridgeSubnet(dom0, scopeLabToHost(lab), lab.network)) await rm(directory, { recursive: true });
+}
 
 /** Reads the simulated cookbook lab, which has no registry entry. Returns an empty array if it does not exist. */
 async function readSimulatedCookbookLab({ env }: HostAccessOptions): Promise<readonly ListedLab[]> {

@@ -1,5 +1,6 @@
 import { readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { assertFormatSupported, STORED_FORMAT } from '../../config/stored-format.ts';
 import type { HostName } from '../../model/host.ts';
 import { ImageStore } from './image-store.ts';
 import type { SimulatorOptions } from './options.ts';
@@ -37,7 +38,7 @@ export class SimulatedWorld {
     clearDirectoryCache();
     this.options = options;
     this.isWritable = isWritable;
-    this.state = JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8')) as SimulatorState;
+    this.state = loadState(directory);
     this.faults = readSimulatedFaults(directory);
     const { dom0, local } = this.state.machines;
     this.dom0 = { name: 'dom0', tree: new FileTree(join(directory, 'dom0'), this.clock), state: dom0 };
@@ -91,9 +92,17 @@ export class SimulatedWorld {
   }
 }
 
+/** @throws NewerFormatError */
+function loadState(directory: string): SimulatorState {
+  const path = join(directory, 'state.json');
+  const { format = 0, ...state } = JSON.parse(readFileSync(path, 'utf8')) as SimulatorState & { format?: number };
+  assertFormatSupported(format, path);
+  return state;
+}
+
 export function saveState(directory: string, state: SimulatorState): void {
   const path = join(directory, 'state.json');
   const temporary = `${path}.${process.pid}.tmp`;
-  writeFileSync(temporary, `${JSON.stringify(state, null, 1)}\n`);
+  writeFileSync(temporary, `${JSON.stringify({ format: STORED_FORMAT, ...state }, null, 1)}\n`);
   renameSync(temporary, path);
 }

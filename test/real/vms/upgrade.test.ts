@@ -11,6 +11,7 @@ import { createProject } from '../project.ts';
 const releases = [
   { version: '2.0.0', commit: '3f07b55b' },
   { version: '2.1.0', commit: 'b403f288' },
+  { version: '2.2.0', commit: 'acd917a4' },
 ];
 const clones = mkdtempSync(join(tmpdir(), 'labtest-'));
 
