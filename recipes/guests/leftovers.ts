@@ -43,7 +43,7 @@ export const withLeftoversReported = (lab: Lab, copyTask: Task): Task =>
 
     const copied = lab.guests.flatMap(({ name, setup }) => setup?.files.map(({ to }) => `${name} ${to}`) ?? []);
     const desired = [...listInstalledItems(lab.source, lab.existing), ...copied];
-    const applied = copy && migrateLabFile(decodeText(copy) ?? '');
+    const applied = copy && migrateLabFile(decodeText(copy));
     const installed = new Set([...recorded.split('\n'), ...listInstalledItems(applied, lab.existing)]);
     const isInExistingGuest = (line: string) => lab.existing.some((guest) => line.startsWith(`${guest} `));
     const leftovers = [...installed].filter((line) => isInExistingGuest(line) && !desired.includes(line));

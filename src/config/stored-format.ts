@@ -20,11 +20,17 @@ interface Migration {
   readonly labFile: (text: string) => string;
   /** Converts a lab's registry entry, except for its copy of lab.yaml. */
   readonly labEntry: (entry: StoredRecord) => StoredRecord;
+  /** Converts a simulated host's state.json. */
+  readonly simulatorState: (state: StoredRecord) => StoredRecord;
 }
 
 /** The migration at index N converts format N. To change what lab stores, append one. */
 const migrations: readonly Migration[] = [
-  { labFile: (text) => normalizeFileModes(renameKeys(removeHostCluster(text))), labEntry: markCookbookLab },
+  {
+    labFile: (text) => normalizeFileModes(renameKeys(removeHostCluster(text))),
+    labEntry: markCookbookLab,
+    simulatorState: renameCards,
+  },
 ];
 
 /** The format that this version writes. */
@@ -52,6 +58,10 @@ export function assertFormatSupported(format: number, file: string): void {
 export const migrateLabEntry = (stored: StoredRecord, format: number): StoredRecord =>
   migrations.slice(format).reduce((entry, { labEntry }) => labEntry(entry), stored);
 
+/** Converts a simulated host's state.json to the current format. */
+export const migrateSimulatorState = (stored: StoredRecord, format: number): StoredRecord =>
+  migrations.slice(format).reduce((state, { simulatorState }) => simulatorState(state), stored);
+
 /**
  * Converts a stored copy of lab.yaml to the current format. Invalid YAML is left for the parser to report.
  * @throws RefusedError if the lab has a host cluster
@@ -67,11 +77,22 @@ function markCookbookLab(entry: StoredRecord): StoredRecord {
   return isCookbook ? { ...entry, isCookbook } : entry;
 }
 
+/** Version 2.0 called a running domain's list of NICs `cards`. */
+function renameCards(state: StoredRecord): StoredRecord {
+  const rename = (_key: string, value: { readonly cards?: unknown } | null) => {
+    if (!Array.isArray(value?.cards)) return value;
+    const { cards, ...rest } = value;
+    return { ...rest, nics: cards };
+  };
+  return { ...state, running: JSON.parse(JSON.stringify(state.running), rename) as unknown };
+}
+
 /** Version 1.0.0 could cluster the hosts. Such a cluster would restart the guests as they were stopped or removed. */
 function removeHostCluster(text: string): string {
   if (!text.includes('hostCluster')) return text;
   const data = tryParse(text)?.data as StoredRecord | undefined;
-  if (data ? data.hostCluster === 'pacemaker' : /hostCluster\W+pacemaker/.test(text))
+  const hasHostCluster = data ? (data.hostCluster ?? 'none') !== 'none' : /hostCluster\W+pacemaker/.test(text);
+  if (hasHostCluster)
     throw new RefusedError(
       'the lab was built with "hostCluster: pacemaker", which is no longer supported',
       'destroy the lab with version 1.0.0 of lab',

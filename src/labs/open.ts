@@ -1,7 +1,7 @@
 import { applyOciDigests } from '../config/oci.ts';
 import type { Lab } from '../config/lab.ts';
 import { Journal } from '../engine/journal.ts';
-import { LabError } from '../model/errors.ts';
+import type { LabError } from '../model/errors.ts';
 import type { HostName, HostPool } from '../model/host.ts';
 import { readAppliedLabFile, resolveAppliedLab, selectExistingLab } from './applied-lab.ts';
 import type { LabContext, OpenContextOptions } from './context.ts';
@@ -15,7 +15,7 @@ import { explainErrorIfLabAbsent } from './lab-not-found.ts';
 import { readGuestsAndHostAddresses } from './read-hosts.ts';
 import { type LabRegistryEntry, findLabRegistryEntry, getLabJournalPath, readLabRegistry } from './registry.ts';
 import { type ResolvedSession, type Session, assertNotInterrupted, emitNotice } from './session.ts';
-import { findKeptDefinition, hasShippedDefinition } from './shipped-definitions.ts';
+import { readKeptDefinition } from './shipped-definitions.ts';
 
 /**
  * Opens a context, runs `work` and closes the connections, which also releases the lock.
@@ -83,15 +83,8 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
       readAppliedLabFile(hosts.host((reachable[0] ?? located.firstHost).name), located, fallback),
     ]);
     const creatorFile = new LabCreatorFile(place.machines[0], place.creatorPath, session.chosen);
-    // The registry does not list the labs in a directory, so only now is it known which definition such a lab keeps.
-    const isUnlisted = parseHostLocation(located.firstHost.at, '--host').is === 'directory';
-    if (isUnlisted && hasShippedDefinition(session.chosen) && !session.chosen.isCopy) {
-      const source = findKeptDefinition(session.chosen, appliedSource, await creatorFile.read(hosts));
-      if (source !== undefined) {
-        await hosts.close();
-        return openLabContext({ ...session, chosen: { ...session.chosen, source, isCopy: true } }, options);
-      }
-    }
+    const chosen = await readKeptDefinition(session.chosen, appliedSource, () => creatorFile.read(hosts));
+    if (chosen) return await hosts.close().then(() => openLabContext({ ...session, chosen }, options));
     const found = { ...discovery, ...guests };
     const desired = applyOciDigests(resolveLab(found), digests);
     const getAppliedLab = () => resolveAppliedLab(session, appliedSource, desired, found);

@@ -74,7 +74,7 @@ export function createLabResolver(
       hypervisorOverride ?? config.hypervisor ?? discovered.hypervisor,
       discovered.toolstack,
     );
-    // The default image is Debian, which has no cman. Only `lab up` needs a replacement (api/preflight/missing-settings.ts).
+    // The default image is Debian, which has no cman. Only `lab up` needs a replacement (missing-settings.ts).
     const hasImageSource = source.has(['image', 'install']) || source.has(['image', 'oci']);
     if (drivers.cluster.stack === 'cman' && !hasImageSource)
       drivers.image = { ...config.image, install: { by: 'none' } };

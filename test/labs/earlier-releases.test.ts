@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Journal } from '../../src/engine/journal.ts';
@@ -9,6 +9,7 @@ import { labRegistryEntryPath } from '../../src/labs/registry.ts';
 import type { HostReader } from '../../src/model/host.ts';
 import { assertSnapshotLayoutMatches } from '../../src/steps/snapshot-layout.ts';
 import { assertDefined } from '../../src/util/assert-defined.ts';
+import { createHome } from '../cli/home-fixture.ts';
 import { createTempDirectory } from '../cli/process.ts';
 
 /*
@@ -59,4 +60,13 @@ describe.each(['2.0.0', '2.1.0', '2.2.0'])('a lab that version %s built', (versi
       assertSnapshotLayoutMatches({ readFile } as HostReader, openLab().lab, 'old'),
     ).resolves.toBeUndefined();
   });
+});
+
+test('a simulated lab whose state has the keys of version 2.0.0 needs no changes', async () => {
+  const { home, run } = createHome();
+  const path = join(home, 'state/lab/cookbook.simulated/state.json');
+  await run('', 'up --cookbook');
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"format": 1,', '').replaceAll('"nics"', '"cards"'));
+
+  expect(await run('', 'up --cookbook')).toMatchObject({ code: 0, stdout: expect.stringContaining('nothing to do') });
 });

@@ -1,6 +1,6 @@
 import { readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { assertFormatSupported, STORED_FORMAT } from '../../config/stored-format.ts';
+import { assertFormatSupported, migrateSimulatorState, STORED_FORMAT } from '../../config/stored-format.ts';
 import type { HostName } from '../../model/host.ts';
 import { ImageStore } from './image-store.ts';
 import type { SimulatorOptions } from './options.ts';
@@ -95,9 +95,9 @@ export class SimulatedWorld {
 /** @throws NewerFormatError */
 function loadState(directory: string): SimulatorState {
   const path = join(directory, 'state.json');
-  const { format = 0, ...state } = JSON.parse(readFileSync(path, 'utf8')) as SimulatorState & { format?: number };
+  const { format = 0, ...state } = JSON.parse(readFileSync(path, 'utf8')) as { format?: number };
   assertFormatSupported(format, path);
-  return state;
+  return migrateSimulatorState(state, format) as unknown as SimulatorState;
 }
 
 export function saveState(directory: string, state: SimulatorState): void {
