@@ -1,7 +1,7 @@
 import { executeDryRun } from '../src/engine/scheduler.ts';
 import { openLabContext } from '../src/labs/open.ts';
 import type { Argv, FileReader, HostName, HostReader } from '../src/model/host.ts';
-import { quoteArgv } from '../src/util/quote.ts';
+import { quoteArgv } from '../src/model/quote.ts';
 import { buildUpChapters } from '../src/api/up-chapters.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';
 import { places } from '../src/places/index.ts';

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { createRequire } from 'node:module';
 import type { Writable } from 'node:stream';
 import { startProgram } from '../hosts/programs.ts';
-import { quoteArgv } from '../util/quote.ts';
+import { quoteArgv } from '../model/quote.ts';
 import { getGuestByName } from '../config/lab.ts';
 import { invalidInput, LabError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';

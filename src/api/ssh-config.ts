@@ -6,7 +6,7 @@ import { getDrivers } from '../drivers/index.ts';
 import { linkSshDirectory, sshDirectoryPath } from '../labs/registry.ts';
 import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
-import { quoteSshPath } from '../util/quote.ts';
+import { quoteSshPath } from '../model/quote.ts';
 import type { LabContext } from '../labs/context.ts';
 
 interface SshConfig {

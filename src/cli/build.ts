@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 
 /** Lists the source files that dist/ was built from. It exists in a checkout, but not in the npm package. */
 export const buildManifestPath = 'dist/sources.json';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { quoteArgv, quoteShellWord } from '../util/quote.ts';
+import { quoteArgv, quoteShellWord } from '../model/quote.ts';
 
 const commandNames =
   'up|status|list|prune|check|fence-test|fault|wait|watch|logs|doctor|test|ssh|copy|forward|ssh-config|' +

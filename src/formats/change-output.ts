@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
-import { quoteArgv } from '../util/quote.ts';
+import { quoteArgv } from '../model/quote.ts';
 import { type BasicChange, getNewContentDigest, type FileChange } from '../model/change.ts';
 import { escapeControlCharacters, indentLines } from '../util/text.ts';
 import type { Failure, StepEvent } from '../model/event.ts';

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { LabError, UnreachableError, truncateCommand } from '../model/errors.ts';
 import type { Argv, CommandEnding, CommandOptions, CommandOutcome, CommandStopper } from '../model/host.ts';
 import { describeCommand, sh, toInlineScript } from '../model/sh.ts';
-import { quoteArgv } from '../util/quote.ts';
+import { quoteArgv } from '../model/quote.ts';
 import type { HostChannel } from './channel.ts';
 import { CommandOutput, maxOutputMB } from './command-output.ts';
 import { closeTimeoutMs, onOutputEnd, setOutputTimeout } from './output-timeout.ts';

@@ -5,7 +5,7 @@ import { formatHostName, type Lock } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { HostChannel } from './channel.ts';
 import { refChildProcess, unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import type { Scriptlet } from './scriptlets.ts';
 import sendHeartbeatsScript from './send-heartbeats.sh';
 import { createSshError } from './ssh-error.ts';

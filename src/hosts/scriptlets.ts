@@ -2,7 +2,7 @@ import { FileReadError, UnreachableError } from '../model/errors.ts';
 import type { FileStat } from '../model/host.ts';
 import { assertWithinReadLimit, maxReadBytes, createFileStat } from '../util/files.ts';
 import { formatImageFileRemoval } from '../util/image-file-removal.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 
 /** A scriptlet's output and exit code. */
 export interface ScriptletResult {

@@ -17,7 +17,7 @@ import type { HostChannel } from './channel.ts';
 import { repeatReadIfKilled } from './killed-reads.ts';
 import { ShellPool } from './shell-pool.ts';
 import { lockHolderScriptlet } from './lock.ts';
-import { quoteArgv } from '../util/quote.ts';
+import { quoteArgv } from '../model/quote.ts';
 import { assertReadOnlyCommand } from './read-only.ts';
 import { PersistentShell } from './shell.ts';
 import writeScript from './write-file.sh';

@@ -5,7 +5,7 @@ import {
   SessionLimitError,
   UnreachableError,
 } from '../model/errors.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import { legacyServerSettings } from '../util/legacy-ssh.ts';
 
 /** ssh's error messages for legacy servers, each with the ~/.ssh/config lines that fix it. */

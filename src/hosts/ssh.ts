@@ -10,7 +10,7 @@ import { poll } from '../util/poll.ts';
 import filterLoginOutputScript from './filter-login-output.sh';
 import type { HostChannel } from './channel.ts';
 import { killProcessGroup, startProgram } from './programs.ts';
-import { quoteArgv, quoteShellWord } from '../util/quote.ts';
+import { quoteArgv, quoteShellWord } from '../model/quote.ts';
 import { createSshError } from './ssh-error.ts';
 import { wrapArgvWithWorkLock } from './work-lock.ts';
 

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import { getLabStateDirectory } from './user-directories.ts';
 
 /** Returns the path of the bundled lab.yaml that `--cookbook` selects. */

@@ -4,7 +4,7 @@ import { DEFAULT_LAB_SOURCE, type Lab, type ParsedLabFile } from '../config/lab.
 import { readUserText } from '../util/user-files.ts';
 import { migrateLabFile } from '../config/stored-format.ts';
 import { createLabResolver, parseLabFile } from './parse-lab.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import { invalidInput } from '../model/errors.ts';
 import { parseCreatorDirectory, localCreatorFileName } from './creator-file.ts';
 import { getFirstHostLocation, type LabRegistryEntry, readLabRegistry, readUnusableLabEntries } from './registry.ts';

@@ -8,7 +8,7 @@ import type { Lab } from '../config/lab.ts';
 import { assertFormatSupported, migrateLabEntry, NewerFormatError, STORED_FORMAT } from '../config/stored-format.ts';
 import { type LabError, RefusedError } from '../model/errors.ts';
 import { createDirectory } from '../util/create-directory.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import { formatLabLocation, parseHostLocation } from './host-location.ts';
 import { getLabStateDirectory } from './user-directories.ts';
 

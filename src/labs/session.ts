@@ -1,4 +1,4 @@
-import { quoteShellWord, quoteArgv } from '../util/quote.ts';
+import { quoteShellWord, quoteArgv } from '../model/quote.ts';
 import type { LabSelector, SelectedLab } from './find-lab.ts';
 import { InterruptedError } from '../model/errors.ts';
 import type { DryRunFacts, EngineEvent, Progress } from '../model/event.ts';

@@ -1,4 +1,4 @@
-import { quoteArgv } from '../util/quote.ts';
+import { quoteArgv } from '../model/quote.ts';
 import { flatMapAsync } from '../util/async-arrays.ts';
 import type { Argv, HostReader } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';

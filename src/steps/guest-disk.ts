@@ -16,7 +16,7 @@ import { listPathPrefixes, getParentDirectory } from './ownership.ts';
 import copyIntoImage from './copy-into-image.sh';
 import { task } from './task.ts';
 import { formatImageFileRemoval } from '../util/image-file-removal.ts';
-import { quoteShellWord } from '../util/quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import { runToExit } from '../util/run-or-throw.ts';
 
 /** Host-side access to a powered-off guest's files. Methods must never follow guest symlinks to host files. */

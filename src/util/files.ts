@@ -1,6 +1,6 @@
 import { FileReadError } from '../model/errors.ts';
 import type { FileStat } from '../model/host.ts';
-import { quoteShellWord } from './quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 
 /* Helpers shared by all file readers. */
 

@@ -1,4 +1,4 @@
-import { quoteShellWord } from './quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 
 /**
  * Formats the command with which a user can remove a file from an unmounted ext filesystem, for a hint.

@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { invalidInput } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
-import { quoteShellWord } from './quote.ts';
+import { quoteShellWord } from '../model/quote.ts';
 import runUserProgramScript from './run-user-program.sh';
 
 /* The rules that apply to every user-supplied program, wherever it runs. */

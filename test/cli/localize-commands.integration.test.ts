@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { quoteArgv } from '../../src/util/quote.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { createTestEnvironment, runLabProcess, createTempDirectory } from './process.ts';
 
 const clone = resolve('.');

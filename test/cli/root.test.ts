@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { quoteArgv } from '../../src/util/quote.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { runLab } from './in-process.ts';
 import { runLabProcess, createTempDirectory, snapshotTree } from './process.ts';
 

@@ -15,7 +15,7 @@ import {
 } from '../../src/hosts/ssh.ts';
 import { HostKeyMismatchError, UnreachableError } from '../../src/model/errors.ts';
 import { isRunning } from '../processes.ts';
-import { quoteSshPath } from '../../src/util/quote.ts';
+import { quoteSshPath } from '../../src/model/quote.ts';
 import { sshdPath, startSshd } from './sshd.ts';
 
 /* Tests host key checks and connection sharing against a real sshd on loopback. */

@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { execa } from 'execa';
 import type { ExpectStatic } from 'vitest';
-import { quoteArgv } from '../../src/util/quote.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { hasHardwareKvm } from '../real/hardware-kvm.ts';
 import { bootMachine, loginArgs } from '../real/machine.ts';
 import { type Journey, renderTurn } from './journey.ts';

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { escapeXml, parseXml } from '../../src/formats/xml.ts';
 import { CommandFailedError } from '../../src/model/errors.ts';
 import { forgetSecrets, registerOptionSecrets, registerScriptSecrets } from '../../src/model/secrets.ts';
-import { quoteShellWord } from '../../src/util/quote.ts';
+import { quoteShellWord } from '../../src/model/quote.ts';
 import { redactSecrets, redactSecretsInError } from '../../src/model/redact.ts';
 import { inspect } from 'node:util';
 

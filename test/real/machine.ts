@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import type { Argv } from '../../src/model/host.ts';
-import { quoteArgv } from '../../src/util/quote.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { startSandboxDetachedArgv } from '../../src/places/sandbox/host/start.ts';
 import { killSandboxHostCommand } from '../../src/places/sandbox/host/stop.ts';
 import { inUserNamespaceArgv } from '../../src/places/sandbox/namespaces.ts';

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { allowedScripts } from '../../src/places/simulator/red-hat/allow-list.ts';
-import { quoteArgv } from '../../src/util/quote.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { rejectedCommands } from './rejected-commands.ts';
 import { useRhel5Userland } from './userland.ts';
 

@@ -6,7 +6,7 @@ import { type HostChannel, localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { wrapArgvWithWorkLock } from '../../src/hosts/work-lock.ts';
 import { allowedPrograms, optionalPrograms } from '../../src/places/simulator/red-hat/allow-list.ts';
-import { quoteShellWord } from '../../src/util/quote.ts';
+import { quoteShellWord } from '../../src/model/quote.ts';
 
 const wrapperPath = join(import.meta.dirname, 'wrapper.bash');
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { quoteArgv, quoteShellWord } from '../../src/util/quote.ts';
+import { quoteArgv, quoteShellWord } from '../../src/model/quote.ts';
 import type { CliResult } from '../cli/process.ts';
 import type { LabConfig } from '../rules/lab-files.ts';
 import type { Environment, Kill, Platform } from './platform.ts';

@@ -8,7 +8,7 @@ import { hasImageData } from '../../facts/image-data.ts';
 import { formatCookbookCopyCommand } from '../../labs/cookbook.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
 import { InvalidInputError, readIfReachable } from '../../model/errors.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
 

@@ -7,7 +7,7 @@ import { type SelectedLab, getLabFilePath } from '../../labs/find-lab.ts';
 import { approvalsFilePath } from '../../labs/registry.ts';
 import { getSshLogin, parseHostLocation, formatLabLocation } from '../../labs/host-location.ts';
 import { createDirectory } from '../../util/create-directory.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import { confirmOrThrow } from '../../labs/confirm.ts';
 import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelectionFlags } from '../../labs/session.ts';
 import { listLocalPaths } from '../../config/local-paths.ts';

@@ -2,7 +2,7 @@ import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { runLabCheck } from '../../experiment/check/run-check.ts';
 import { agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {
   parsePositiveInteger,

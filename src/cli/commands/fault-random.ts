@@ -1,7 +1,7 @@
 import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { FaultCommandArgs } from '../../experiment/run/run-fault-test.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {

@@ -4,7 +4,7 @@ import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { isLiveFenceTestRequested, type FenceScenarioOptions } from '../../experiment/fence-tests/select-scenario.ts';
 import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-tests/run-fence-test.ts';
 import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createFullPlanOption, createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { InvalidInputError, invalidInput } from '../../model/errors.ts';
 import { parseLab } from '../../labs/parse-lab.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import { MAX_GUESTS, generateGuestNames } from '../../config/schema/guests.ts';
 import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/initial-lab-yaml.ts';
 import { listTemplateFiles, nameLabAfterDirectory, templates } from '../../config/templates.ts';

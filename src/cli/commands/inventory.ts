@@ -1,4 +1,4 @@
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { withLabContext } from '../../labs/open.ts';
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';

@@ -15,7 +15,7 @@ import {
   runTests,
   type TestRunnerOptions,
 } from '../../experiment/test-runner/run-tests.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { formatTruncatedList } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {

@@ -1,7 +1,7 @@
 import { basename } from 'node:path/posix';
 import { diffLines } from 'diff';
 import { isXmlText } from '../../formats/domain-definition.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { type CommandChange, file, type FileChange, decodeText } from '../../model/change.ts';
 import type { HostName } from '../../model/host.ts';
 import { describeCommand } from '../../model/sh.ts';

@@ -1,5 +1,5 @@
 import { type Change, command } from '../../model/change.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { LabError } from '../../model/errors.ts';
 import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';

@@ -1,6 +1,6 @@
 import { type Cause, type Fix, formatFixCommand } from '../checks/check.ts';
 import { HEALTH_CHECK_PATH } from '../../config/paths.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import type { ClusterView, ServiceNodeHealth } from './view.ts';
 

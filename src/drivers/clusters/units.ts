@@ -1,4 +1,4 @@
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import type { CommandResult } from '../../model/host.ts';
 
 /** Adds the default unit type if there is none: `web` becomes `web.service`. */

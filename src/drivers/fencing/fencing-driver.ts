@@ -10,7 +10,7 @@ import type { LabSpec } from '../../config/schema/index.ts';
 import type { PackageSpec } from '../../steps/package-names.ts';
 import type { RequiredProgram } from '../systems/system-driver.ts';
 import type { FencingService } from './fencing-service.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
 
 /** The program that the cluster runs on one guest to power off another. */

@@ -1,6 +1,6 @@
 import { provisionLab } from '../../api/up.ts';
 import { toQuietSession } from '../../labs/session.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import type { LabCheckpoint } from '../run/checkpoint.ts';

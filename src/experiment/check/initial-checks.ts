@@ -26,7 +26,7 @@ import { findAgentErrorLines } from '../history/error-lines.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import { describeViolation } from '../report/wording/violations.ts';
 import { startMeasurement } from '../run/measurement.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 
 /* The checks that `lab check` runs before injecting any fault. */
 

@@ -6,7 +6,7 @@ import {
   type FaultRequest,
   type FaultCommands,
 } from './fault.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { sh } from '../../model/sh.ts';
 import signalScript from './signal.sh';
 import type { HostName } from '../../model/host.ts';

@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { getGuestByName } from '../../config/lab.ts';
 import { assertNotInterrupted } from '../../labs/session.ts';
 import type { ClusterInspector, TopLevelResource } from '../clusters/inspection.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
 import { LabError } from '../../model/errors.ts';
 import { type ServiceEndpoint, deriveServiceEndpoints, type GuestNetworkFacts } from './endpoints.ts';

@@ -1,7 +1,7 @@
 import { getGuestByName, type Lab } from '../../config/lab.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import type { GuestScriptRunner } from '../clusters/inspection.ts';
 import { formatServiceEndpoint, type ServiceEndpoint } from './endpoints.ts';
 import type { ClusterSample, FailedConnection } from '../history/fault-history.ts';

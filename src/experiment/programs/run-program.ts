@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { assertNotInterrupted } from '../../labs/session.ts';
 import { onOutputEnd } from '../../hosts/output-timeout.ts';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import {
   assertUnixText,
   readFirstLine,

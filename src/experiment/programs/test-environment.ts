@@ -9,7 +9,7 @@ import { renderHostsLine } from '../../config/nodes.ts';
 import { listLockTokens, lockTokenVariable } from '../../labs/lab-lock.ts';
 import type { ResolvedSession } from '../../labs/session.ts';
 import { startProgram } from '../../hosts/programs.ts';
-import { quoteArgv, renderShellVariables } from '../../util/quote.ts';
+import { quoteArgv, renderShellVariables } from '../../model/quote.ts';
 import { controlSocketPath } from '../../hosts/ssh.ts';
 import { getUsername } from '../../labs/creator-file.ts';
 import { sshDirectoryPath } from '../../labs/registry.ts';

@@ -7,7 +7,7 @@ import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { emitNotice, type Session } from '../../labs/session.ts';
 import { getFaultByName } from '../faults/all.ts';
 import { pickRandomFault, getRandomFaultAvailability, type RandomFaultTargets } from '../faults/random.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { resolveClientConfig, type ClientOptions, toClientCliArgs } from '../clients/client-options.ts';
 import { warnIfEmulated } from '../run/testbed.ts';

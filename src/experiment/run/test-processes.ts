@@ -1,7 +1,7 @@
 import { startProgram } from '../../hosts/programs.ts';
 import { sh } from '../../model/sh.ts';
 import type { WorkerLocation } from '../../labs/place.ts';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import cleanUpOnExitScript from './clean-up-on-exit.sh';
 import killMarkedProcessesScript from './kill-marked-processes.sh';
 

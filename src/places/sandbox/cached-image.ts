@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { join } from 'node:path/posix';
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import { sharedConnectionArgv } from '../../hosts/ssh.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { type Change, command, assignChangesToHost, describeChange, decodeText } from '../../model/change.ts';

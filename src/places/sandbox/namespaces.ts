@@ -1,4 +1,4 @@
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { command } from '../../model/change.ts';
 import type { Argv } from '../../model/host.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path/posix';
 import { closeSshConnectionIfUnused } from '../../hosts/ssh.ts';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { LabError } from '../../model/errors.ts';

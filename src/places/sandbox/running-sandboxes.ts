@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path/posix';
-import { quoteShellWord } from '../../util/quote.ts';
+import { quoteShellWord } from '../../model/quote.ts';
 import type { SandboxMachine } from '../../config/lab.ts';
 import { type HostReader, formatHostName } from '../../model/host.ts';
 import { type SandboxPaths, getSandboxPaths } from './host/paths.ts';

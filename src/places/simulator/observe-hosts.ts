@@ -1,4 +1,4 @@
-import { quoteArgv } from '../../util/quote.ts';
+import { quoteArgv } from '../../model/quote.ts';
 import type { CommandObserver } from '../../hosts/shell-host.ts';
 import type { FileReader, Host, HostPool } from '../../model/host.ts';
 import { wrapHosts } from './wrap-hosts.ts';

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { scopeLabToHost } from '../../../src/config/lab.ts';
 import { probeHostFirewall } from '../../../src/drivers/checks/firewall-checks.ts';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
-import { quoteArgv } from '../../../src/util/quote.ts';
+import { quoteArgv } from '../../../src/model/quote.ts';
 import { assertReadOnlyCommand } from '../../../src/hosts/read-only.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import { installPackages } from '../oci.ts';

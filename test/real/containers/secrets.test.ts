@@ -7,7 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { escapeXml } from '../../../src/formats/xml.ts';
 import { openLab } from '../../../src/open-lab.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
-import { quoteArgv } from '../../../src/util/quote.ts';
+import { quoteArgv } from '../../../src/model/quote.ts';
 import { createProject } from '../project.ts';
 import { type CanaryCall, canaryCalls, listCliCommands } from './canary-commands.ts';
 import { plantSecret, secretCommands, secretSettings } from '../../model/sample-secrets.ts';

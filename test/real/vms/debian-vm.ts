@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { getLocalMachine } from '../../../src/places/sandbox/machines.ts';
-import { quoteArgv } from '../../../src/util/quote.ts';
+import { quoteArgv } from '../../../src/model/quote.ts';
 import { ensureImages, type labKinds } from '../images.ts';
 import { bootMachine } from '../machine.ts';
 import bootSvmVm from './boot-svm-vm.sh';

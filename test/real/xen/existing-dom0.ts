@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect } from 'vitest';
-import { quoteArgv } from '../../../src/util/quote.ts';
+import { quoteArgv } from '../../../src/model/quote.ts';
 import { directory, type CliResult, environment, file, lab, onHost } from '../lab.ts';
 import { installPackages } from '../oci.ts';
 import moveIn from './move-in.sh';

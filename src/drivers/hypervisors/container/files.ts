@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import { assertWithinReadLimit, createFileStat } from '../../../util/files.ts';
 import { command } from '../../../model/change.ts';
 import { FileReadError } from '../../../model/errors.ts';

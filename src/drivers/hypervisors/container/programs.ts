@@ -1,4 +1,4 @@
-import { renderShellVariables } from '../../../util/quote.ts';
+import { renderShellVariables } from '../../../model/quote.ts';
 import type { Lab } from '../../../config/lab.ts';
 import { namespaceBootScript, gatherMountsScript } from '../../../hosts/namespaces/index.ts';
 import { shareListPath } from '../../../steps/mounts/shares.ts';

@@ -6,7 +6,7 @@ import { causeToUnmetRequirement } from '../../checks/check.ts';
 import { diagnoseGuestIsolation } from '../../checks/firewall-checks.ts';
 import { readNicAddresses } from '../../../facts/host-address.ts';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
-import { renderShellVariables } from '../../../util/quote.ts';
+import { renderShellVariables } from '../../../model/quote.ts';
 import { filterAsync, flatMapAsync } from '../../../util/async-arrays.ts';
 import { $, type Change, command, type CommandChange, file, noticeChange, decodeText } from '../../../model/change.ts';
 import { UnmanagedObjectError, RefusedError } from '../../../model/errors.ts';

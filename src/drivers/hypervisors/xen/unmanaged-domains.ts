@@ -9,7 +9,7 @@ import { type Diagnostic, formatLocation, UnmanagedObjectError } from '../../../
 import type { HostReader } from '../../../model/host.ts';
 import { readOwnershipXattr } from '../../../steps/ownership.ts';
 import { type DomainIdentity, assertNoDomainConflict } from '../domains.ts';
-import { quoteShellWord } from '../../../util/quote.ts';
+import { quoteShellWord } from '../../../model/quote.ts';
 import {
   domainConfigDirectoryPaths,
   getXenDomainIdentity,

@@ -1,7 +1,7 @@
 import { getClusterTestAdapter } from '../../clusters/index.ts';
 import { injectFault, clearAllFaults } from '../../faults/inject.ts';
 import type { PrimitiveResource, TopLevelResource } from '../../clusters/inspection.ts';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import { filterLabToNodes } from '../../../config/nodes.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { runOrThrow, runToExit } from '../../../util/run-or-throw.ts';

@@ -1,5 +1,5 @@
 import { renderXmlElement } from '../../../formats/xml.ts';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import { toInlineScript, sh } from '../../../model/sh.ts';
 import type { ClusterAdminScripts, ResourceInstance } from '../cluster-tools.ts';
 import type { UndoableScript } from '../inspection.ts';

@@ -3,7 +3,7 @@ import { healthCheckArgv } from '../../../drivers/clusters/service/health.ts';
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { isExpectedFailure } from '../../../model/errors.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import type { GuestScriptRunner } from '../inspection.ts';
 
 /** Implements `ClusterInspector.readNodeHealth`. */

@@ -1,7 +1,7 @@
 import { mergeFenceHistories, type ClusterView } from '../../../drivers/clusters/view.ts';
 import { listMembershipProblems } from '../../../drivers/clusters/problems.ts';
 import { listFailureErrors } from '../../../drivers/clusters/pacemaker/diagnosis/resource-problems.ts';
-import { quoteArgv, renderShellVariables } from '../../../util/quote.ts';
+import { quoteArgv, renderShellVariables } from '../../../model/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toPlainText } from '../../../util/text.ts';

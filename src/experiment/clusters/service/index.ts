@@ -1,7 +1,7 @@
 import type { Guest } from '../../../config/lab.ts';
 import type { SelfManagedService } from '../../../drivers/clusters/cluster-driver.ts';
 import { startUnitsArgv } from '../../../drivers/clusters/service/steps.ts';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { sh } from '../../../model/sh.ts';
 import { pluralize } from '../../../util/text.ts';

@@ -17,7 +17,7 @@ import { type SandboxPaths, getSandboxPaths } from '../host/paths.ts';
 import { buildSandboxSshProxy } from '../host/channel.ts';
 import { hasHostBooted, readSandboxInitPid } from '../host/start.ts';
 import { renderDom0DomainXml } from './domain.ts';
-import { quoteSshPath } from '../../../util/quote.ts';
+import { quoteSshPath } from '../../../model/quote.ts';
 import { dom0Address, dom0SshKeyPath, dom0KnownHostsPath } from './image.ts';
 
 /** Builds a virsh command. `-k 0` disables keepalives, because a busy libvirtd can take over 30 s to respond. */

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
-import { quoteShellWord } from '../../../util/quote.ts';
+import { quoteShellWord } from '../../../model/quote.ts';
 import type { SandboxMachine } from '../../../config/lab.ts';
 import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';

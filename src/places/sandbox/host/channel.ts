@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { HostChannel } from '../../../hosts/channel.ts';
 import { wrapArgvWithWorkLock } from '../../../hosts/work-lock.ts';
-import { quoteArgv, quoteShellWord } from '../../../util/quote.ts';
+import { quoteArgv, quoteShellWord } from '../../../model/quote.ts';
 import type { ShellHost } from '../../../hosts/shell-host.ts';
 import { NotReadyError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';

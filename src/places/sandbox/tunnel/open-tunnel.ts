@@ -5,7 +5,7 @@ import { getSharedConnectionName, sshRelayVariable } from '../../../hosts/ssh.ts
 import { LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toInlineScript } from '../../../model/sh.ts';
-import { quoteArgv } from '../../../util/quote.ts';
+import { quoteArgv } from '../../../model/quote.ts';
 import type { LabContext } from '../../../labs/context.ts';
 import type { NetworkAccess } from '../../../labs/place.ts';
 import enterTunnelScript from './enter-tunnel.pl';

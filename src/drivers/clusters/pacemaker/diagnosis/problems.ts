@@ -1,6 +1,6 @@
 import type { Lab } from '../../../../config/lab.ts';
 import type { HostReaders } from '../../../../model/step.ts';
-import { quoteShellWord } from '../../../../util/quote.ts';
+import { quoteShellWord } from '../../../../model/quote.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import {
   type ClusterProblem,

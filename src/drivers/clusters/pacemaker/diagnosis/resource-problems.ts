@@ -1,6 +1,6 @@
 import { createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { ClusterError, ClusterProblem } from '../../problems.ts';
 import { listNodesRunningResource } from '../../resource-locations.ts';

@@ -12,7 +12,7 @@ import {
   type DoctorCheckResult,
   unknownResult,
 } from '../../../checks/check.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { getPrimaryGuest, getGuestByName, type Lab, type LabOnHost } from '../../../../config/lab.ts';
 import { assertDefined } from '../../../../util/assert-defined.ts';
 import type { HostReaders } from '../../../../model/step.ts';

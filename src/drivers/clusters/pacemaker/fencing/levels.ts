@@ -1,6 +1,6 @@
 import { type Cause, createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, findElement, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { listFailuresOf, type PacemakerState } from '../crm-mon.ts';
 
 /* If a node has fencing levels, only their devices are used, and every device in a level must succeed. */

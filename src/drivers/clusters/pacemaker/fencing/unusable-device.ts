@@ -1,6 +1,6 @@
 import { type Cause, createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import { findElementsByTag, getElementId, parseCibScore } from '../cib-attributes.ts';
 import type { PacemakerState } from '../crm-mon.ts';

@@ -1,6 +1,6 @@
 import type { Lab } from '../../../../config/lab.ts';
 import type { Cause } from '../../../checks/check.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { listSelfAndDescendants } from '../cib.ts';

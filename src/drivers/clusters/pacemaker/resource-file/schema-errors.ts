@@ -2,7 +2,7 @@ import { type Element, parseXml, XmlElement } from '../../../../formats/xml.ts';
 import { type Diagnostic, getLocationAtOffset, InvalidInputError } from '../../../../model/errors.ts';
 import type { HostReader } from '../../../../model/host.ts';
 import { createLocator } from '../../../../util/locator.ts';
-import { quoteShellWord } from '../../../../util/quote.ts';
+import { quoteShellWord } from '../../../../model/quote.ts';
 import { getElementId } from '../cib-attributes.ts';
 import { listSelfAndDescendants } from '../cib.ts';
 

@@ -7,7 +7,7 @@ import {
 import type { AgentScenario } from '../../scenario.ts';
 import { ocfExitCodes } from '../../../clusters/inspection.ts';
 import { getChildElements, findElement } from '../../../../formats/xml.ts';
-import { quoteArgv } from '../../../../util/quote.ts';
+import { quoteArgv } from '../../../../model/quote.ts';
 import { sh } from '../../../../model/sh.ts';
 import { readAgentMetaData } from '../../agents/meta-data.ts';
 import { describeLeftoverProcesses, findMainProcess } from '../../agents/processes.ts';
