@@ -9,6 +9,7 @@ import { chapterIds } from '../src/model/ids.ts';
 import type { HostReaders, Task } from '../src/model/step.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { task } from '../src/steps/task.ts';
+import { joinHints } from '../src/model/hint.ts';
 
 /**
  * Not in the cookbook: decides whether `lab up` has succeeded. It repairs nothing. A cluster that the user builds by
@@ -23,14 +24,14 @@ export const healthChapter = chapter(chapterIds.health, 'Health', ({ on }, lab: 
 function waitForHealthyCluster(lab: Lab): Task {
   const settle = getDrivers(lab).cluster.waitForIdleChange ?? placeholderChange('check the cluster again');
   const findWorkaround = async (readers: HostReaders) =>
-    formatProblemFixes(listErrors(await readClusterProblems(lab, readers)), lab.guests).join('\n');
+    joinHints(formatProblemFixes(listErrors(await readClusterProblems(lab, readers)), lab.guests), '\n');
   const waitPolicy = { timeoutMs: 60_000, maxRetries: 1, mustKeepRunning: true, findWorkaround };
   return task({ title: 'Check that the cluster is healthy', waitPolicy, isResourceFailure: true }, async (readers) => {
     const problems = await readClusterProblems(lab, readers);
     const errors = listErrors(problems);
     if (errors.length === 0)
       return problems.map((warning) =>
-        noticeChange([warning.message, ...formatProblemFixes([warning], lab.guests)].join('; ')),
+        noticeChange(joinHints([warning.message, ...formatProblemFixes([warning], lab.guests)], '; ')),
       );
     const isPending = errors.every(({ severity }) => severity === 'pending');
     return [...(isPending ? [] : [settle]), wait(describeProblems(errors))];

@@ -1,7 +1,14 @@
 import * as z from 'zod';
 import { getGuestByName } from './config/lab.ts';
 import { withLabContext } from './labs/open.ts';
-import type { NoticeEvent, Question, ResourceFailedEvent, Session, SessionEvent } from './labs/session.ts';
+import {
+  type NoticeEvent,
+  type Question,
+  type ResourceFailedEvent,
+  type Session,
+  type SessionEvent,
+  getSelectionOptions,
+} from './labs/session.ts';
 import type { DoctorReport } from './api/diagnosis/run-checks.ts';
 import { hypervisorDrivers } from './drivers/index.ts';
 import type { LabSelectionOptions } from './labs/find-lab.ts';
@@ -27,13 +34,16 @@ import { redactSecretsInData } from './model/redact.ts';
 import { redactCall, redactCalls } from './redact-calls.ts';
 import type { LabContext } from './labs/context.ts';
 import { places } from './places/index.ts';
+import { type Formatted, formatHints } from './model/hint.ts';
 
 /**
  * An event emitted while a call is in progress. A run emits `outline`, then `started`, `progress` and `step` for
  * each step, and finally `summary`. The `step` and `summary` events match the output of `lab up --json`.
  * Secrets are redacted.
  */
-export type LabEvent = Exclude<EngineEvent, StepEvent> | StepRecord | NoticeEvent | ResourceFailedEvent;
+export type LabEvent = Formatted<ReportedEvent>;
+
+type ReportedEvent = Exclude<EngineEvent, StepEvent> | StepRecord | NoticeEvent | ResourceFailedEvent;
 
 /** Options for `openLab`. */
 export interface LabOptions extends LabSelectionOptions {
@@ -44,7 +54,7 @@ export interface LabOptions extends LabSelectionOptions {
    * If omitted, `destroy` and `snapshots.restore` proceed, since calling them implies approval, but `up` throws
    * `InvalidInputError` when it needs approval.
    */
-  readonly ask?: (question: Question) => boolean | Promise<boolean>;
+  readonly ask?: (question: Formatted<Question>) => boolean | Promise<boolean>;
   /**
    * Cancels the work in progress: running steps finish and waits stop. All calls then throw `InterruptedError`, and
    * guest `$` commands fail. A later `up` resumes the work.
@@ -74,20 +84,22 @@ export interface LabHandle {
    * Creates the lab, or whichever parts of it are missing. Also clears all faults and brings back fenced guests.
    * @returns the result of every step
    */
-  readonly up: (options?: Pick<ProvisionOptions, 'yes' | 'only' | 'without'>) => Promise<readonly StepRecord[]>;
+  readonly up: (
+    options?: Pick<ProvisionOptions, 'yes' | 'only' | 'without'>,
+  ) => Promise<readonly Formatted<StepRecord>[]>;
   /** Returns the steps that `up` would run, with their commands and diffs, in cookbook order. Changes nothing. */
-  readonly plan: (options?: Pick<ProvisionOptions, 'only' | 'without'>) => Promise<readonly StepRecord[]>;
+  readonly plan: (options?: Pick<ProvisionOptions, 'only' | 'without'>) => Promise<readonly Formatted<StepRecord>[]>;
   /** Stops the cluster, then the guests. Disks are kept. */
   readonly down: () => Promise<void>;
   /** Deletes everything that was created for this lab. */
   readonly destroy: () => Promise<void>;
   /** Returns the state of the hosts, guests and cluster, as printed by `lab status --json`. */
-  readonly status: () => Promise<Status>;
+  readonly status: () => Promise<Formatted<Status>>;
   /**
    * Checks fencing layer by layer and reports the verdict in `diagnosis.healthy`.
    * With `fix`, repairs the cause if possible and checks again.
    */
-  readonly doctor: (options?: { readonly fix?: boolean }) => Promise<DoctorReport>;
+  readonly doctor: (options?: { readonly fix?: boolean }) => Promise<Formatted<DoctorReport>>;
   /**
    * Sends a no-op request from each guest to the fence daemon. No guest is fenced.
    * @throws RunFailedError if fencing does not work
@@ -199,7 +211,7 @@ export function createLibrarySession(options: LabOptions): Session {
   const { onEvent, ask, ...others } = checkOptions('openLab', options);
   const forwardEvent = (event: SessionEvent) => {
     const labEvent = toLabEvent(event);
-    if (labEvent) onEvent?.(redactSecretsInData(labEvent));
+    if (labEvent) onEvent?.(toPublicData(labEvent, session));
   };
   // The CLI reads the same variables, and `lab test` sets them for its tests.
   const variables = Object.entries(others.env ?? process.env).filter(([, value]) => value !== '');
@@ -209,19 +221,22 @@ export function createLibrarySession(options: LabOptions): Session {
   // A CI job uses LAB_NAME to name a lab of its own, which may not exist yet.
   const isNameFromEnv = others.name === undefined;
   const selection = { file, name, isNameFromEnv, mayBeNew: isNameFromEnv, host, hypervisor };
-  const session = {
+  const session: Session = {
     ...others,
     ...selection,
     places,
     onEvent: onEvent && forwardEvent,
-    ask: ask && ((question: Question) => ask(redactSecretsInData(question))),
+    ask: ask && ((question: Question) => ask(toPublicData(question, session))),
   };
   loadLabConfig(session);
   return session;
 }
 
+const toPublicData = <T>(data: T, session: Session) =>
+  redactSecretsInData(formatHints(data, { selection: getSelectionOptions(session) }));
+
 /** Converts a session event to a public event. Returns undefined for CLI-only events. */
-function toLabEvent(event: SessionEvent): LabEvent | undefined {
+function toLabEvent(event: SessionEvent): ReportedEvent | undefined {
   switch (event.event) {
     case 'step':
       return toStepRecord(event);
@@ -250,47 +265,52 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   }
   const trackWithContext = <T>(words: readonly string[], work: (context: LabContext) => Promise<T>) =>
     trackCall(words, () => withLabContext(session, work));
+  const selection = getSelectionOptions(session);
+  const format = <T>(data: T) => formatHints(data, { selection });
   const runUp = async (options: ProvisionOptions, dryRun: boolean) =>
-    (await provisionLab(session, { ...checkOptions('up', options), dryRun })).steps.map(toStepRecord);
+    format((await provisionLab(session, { ...checkOptions('up', options), dryRun })).steps.map(toStepRecord));
   const yes = session.ask === undefined;
-  return redactCalls<LabHandle>({
-    up: (options = {}) => trackCall(['up'], () => runUp(options, false)),
-    plan: (options = {}) => runUp(options, true),
-    down: () => trackCall(['down'], () => stopLab(session)).then(() => undefined),
-    destroy: () => trackCall(['destroy'], () => destroyLab(session, { yes })),
-    status: async () => (await readLabStatus(session)).status,
-    doctor: async ({ fix } = {}) => omitChanges(await runDoctor(session, fix)),
-    fenceTest: () => trackCall(['fence-test'], () => runNoOpFenceTest(session)),
-    fault(name, ...args) {
-      const last = args.at(-1);
-      const options: FaultOptions = typeof last === 'object' ? last : {};
-      // Numeric arguments are accepted too: `fault('clock', 'molly', 60)`.
-      const positional: readonly unknown[] = last === options ? args.slice(0, -1) : args;
-      const words = positional.map(String);
-      return trackWithContext(['fault', name, ...words], (context) =>
-        injectFault(context, name, words, checkOptions('fault', options)),
-      );
+  return redactCalls<LabHandle>(
+    {
+      up: (options = {}) => trackCall(['up'], () => runUp(options, false)),
+      plan: (options = {}) => runUp(options, true),
+      down: () => trackCall(['down'], () => stopLab(session)).then(() => undefined),
+      destroy: () => trackCall(['destroy'], () => destroyLab(session, { yes })),
+      status: async () => format((await readLabStatus(session)).status),
+      doctor: async ({ fix } = {}) => omitChanges(format(await runDoctor(session, fix))),
+      fenceTest: () => trackCall(['fence-test'], () => runNoOpFenceTest(session)),
+      fault(name, ...args) {
+        const last = args.at(-1);
+        const options: FaultOptions = typeof last === 'object' ? last : {};
+        // Numeric arguments are accepted too: `fault('clock', 'molly', 60)`.
+        const positional: readonly unknown[] = last === options ? args.slice(0, -1) : args;
+        const words = positional.map(String);
+        return trackWithContext(['fault', name, ...words], (context) =>
+          injectFault(context, name, words, checkOptions('fault', options)),
+        );
+      },
+      endFaults: () => trackWithContext(['fault end'], endFaults),
+      waitFor: (condition = {}) =>
+        trackCall(['wait', ...toWaitArgs(condition)], () =>
+          awaitClusterCondition(session, checkOptions('waitFor', condition)),
+        ),
+      move: (guest, host) =>
+        trackCall(['move', guest, host], () => moveGuest(session, guest, host)).then(() => undefined),
+      forward: (port, target) => forwardPort(session, port, target),
+      snapshots: {
+        list: () => withLabContext(session, listSnapshots),
+        save: (name) => trackWithContext(['snapshot save', name], (context) => saveSnapshot(context, name)),
+        restore: (name) =>
+          trackWithContext(['snapshot restore', name], (context) => restoreSnapshot(context, name, { yes })),
+        delete: (name) => trackWithContext(['snapshot delete', name], (context) => deleteSnapshot(context, name)),
+      },
+      guest: (name) => ({
+        name: getGuestByName(loadLabConfig(session), name).name,
+        $: createGuestShell(session, name, onCall),
+      }),
     },
-    endFaults: () => trackWithContext(['fault end'], endFaults),
-    waitFor: (condition = {}) =>
-      trackCall(['wait', ...toWaitArgs(condition)], () =>
-        awaitClusterCondition(session, checkOptions('waitFor', condition)),
-      ),
-    move: (guest, host) =>
-      trackCall(['move', guest, host], () => moveGuest(session, guest, host)).then(() => undefined),
-    forward: (port, target) => forwardPort(session, port, target),
-    snapshots: {
-      list: () => withLabContext(session, listSnapshots),
-      save: (name) => trackWithContext(['snapshot save', name], (context) => saveSnapshot(context, name)),
-      restore: (name) =>
-        trackWithContext(['snapshot restore', name], (context) => restoreSnapshot(context, name, { yes })),
-      delete: (name) => trackWithContext(['snapshot delete', name], (context) => deleteSnapshot(context, name)),
-    },
-    guest: (name) => ({
-      name: getGuestByName(loadLabConfig(session), name).name,
-      $: createGuestShell(session, name, onCall),
-    }),
-  });
+    selection,
+  );
 }
 
 /** Strips the fix changes from a doctor report, because they may contain secret files. */

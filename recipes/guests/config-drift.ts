@@ -10,6 +10,7 @@ import { type GuestFileSpec, diffRunningGuestFiles } from '../../src/steps/guest
 import { planStaleMountRemoval } from '../../src/steps/mounts/copied-mounts.ts';
 import { task } from '../../src/steps/task.ts';
 import { getGuestDisk } from './files.ts';
+import { advise, labRestart } from '../../src/model/hint.ts';
 
 /** Checks that a running guest matches lab.yaml, and updates the files that can be changed without a restart. */
 export function ensureGuestMatchesConfig(lab: Lab, guest: Guest, files: readonly GuestFileSpec[]): Task {
@@ -29,8 +30,12 @@ export function ensureGuestMatchesConfig(lab: Lab, guest: Guest, files: readonly
       : '';
     throw new RestartRequiredError(
       `${guest.name} is running but does not match lab.yaml: ${mismatches.join('; ')}`,
-      'these changes can only be applied while the guest is stopped and has no libvirt snapshots; to apply them ' +
-        `(you will be prompted before manual edits are overwritten), run: lab down && lab up${keepClusterHint}`,
+      advise(
+        'these changes can only be applied while the guest is stopped and has no libvirt snapshots; to apply them ',
+        '(you will be prompted before manual edits are overwritten), run: ',
+        labRestart,
+        keepClusterHint,
+      ),
     );
   });
 }

@@ -6,6 +6,7 @@ import type { CommandChange } from '../../src/model/change.ts';
 import { UnmanagedObjectError } from '../../src/model/errors.ts';
 import type { HostReaders, Step, Task } from '../../src/model/step.ts';
 import { canGainQuorum, isClusterConfigured } from './cluster-configured.ts';
+import { advise, labCommand, verbatim } from '../../src/model/hint.ts';
 
 /** Returns a predicate that matches the step that boots this guest. */
 export const isBootStepFor = (guest: Guest) => (step: Step) => 'provides' in step && step.provides === guest.name;
@@ -34,8 +35,10 @@ function withSavedMemoryGuard(lab: Lab, guest: Guest, boot: Task): Task {
       if ((await hypervisor.readState(readers.host, guest)) !== 'saved') return boot.plan(readers);
       throw new UnmanagedObjectError(
         `${guest.name} has a saved memory image; if resumed, it would rejoin the cluster with stale state`,
-        'to discard the saved state and cold-boot the guest, run: ' +
-          `virsh -c ${libvirtUri} start --force-boot ${guest.name}`,
+        advise(
+          'to discard the saved state and cold-boot the guest, run: ',
+          verbatim(`virsh -c ${libvirtUri} start --force-boot ${guest.name}`),
+        ),
       );
     },
   };
@@ -47,9 +50,11 @@ function withExcludeGuestHint(lab: Lab, { name }: Guest, boot: Task): Task {
   const others = filterLabToNodes(lab).guests.filter((other) => other.name !== name);
   // `--without` requires at least one other node, and a stack that can start with a node missing.
   if (waitPolicy?.hint === undefined || others.length === 0 || lab.cluster.stack !== 'pacemaker') return boot;
-  const workaround =
-    `to start the cluster without ${name} for now, run: lab up --without ${name} ` +
-    `(this powers off ${name} and overrides corosync's wait_for_all)`;
+  const workaround = advise(
+    `to start the cluster without ${name} for now, run: `,
+    labCommand('up', '--without', name),
+    ` (this powers off ${name} and overrides corosync's wait_for_all)`,
+  );
   const findWorkaround = async (readers: HostReaders) => {
     const isConfigured = await isClusterConfigured(readers, lab, filterLabToNodes(lab).guests);
     return isConfigured && (await canGainQuorum(readers, lab, others)) ? workaround : undefined;

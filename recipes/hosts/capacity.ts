@@ -7,6 +7,7 @@ import { RefusedError } from '../../src/model/errors.ts';
 import type { HostReaders, Task } from '../../src/model/step.ts';
 import { getParentDirectory } from '../../src/steps/ownership.ts';
 import { requireCondition, task } from '../../src/steps/task.ts';
+import { advise, verbatim } from '../../src/model/hint.ts';
 
 const mib = 1024 ** 2;
 /** The assumed size of an installed image until the real one can be measured. */
@@ -84,7 +85,7 @@ async function checkFreeDiskSpace({ host }: HostReaders, lab: Lab): Promise<read
   if (writable.code !== 0)
     throw new RefusedError(
       `${directory} is not writable on ${host.name}`,
-      `choose a different image directory in lab.yaml, for example: ${exampleLine}`,
+      advise('choose a different image directory in lab.yaml, for example: ', verbatim(exampleLine)),
     );
   // On XFS and btrfs, a clone shares its image's blocks and only needs space for changes.
   const bytesPerClone = /xfs|btrfs/.test(space.type) ? 64 * mib : image?.allocated || estimatedImageBytes;
@@ -97,7 +98,7 @@ async function checkFreeDiskSpace({ host }: HostReaders, lab: Lab): Promise<read
   throw new RefusedError(
     `the images need up to ${Math.ceil(neededBytes / mib)} MiB in ${directory}, ` +
       `but only ${Math.floor(space.free / mib)} MiB is free`,
-    `free up disk space, or choose a different directory in lab.yaml, for example: ${exampleLine}`,
+    advise('free up disk space, or choose a different directory in lab.yaml, for example: ', verbatim(exampleLine)),
   );
 }
 

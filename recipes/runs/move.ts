@@ -8,6 +8,7 @@ import { chapter } from '../../src/steps/chapter.ts';
 import { planManagedFileRemoval } from '../../src/steps/managed-file.ts';
 import { task } from '../../src/steps/task.ts';
 import { ensureGuestDomainFile } from '../4-guest-definitions.ts';
+import { advise, labUp } from '../../src/model/hint.ts';
 
 /**
  * Moves a guest to another of the lab's hosts. A running guest pauses too briefly for its cluster to notice.
@@ -31,7 +32,7 @@ export function moveGuestChapter(
       const message =
         `cannot move ${guest.name} while it is stopped, because it has a saved memory image ` +
         'or a disk that is not managed by lab';
-      throw new RefusedError(message, 'to start the guest so that it can be live-migrated, run: lab up');
+      throw new RefusedError(message, advise('to start the guest so that it can be live-migrated, run: ', labUp));
     }
     const accelerator = await hypervisor.accelerator?.(host, { ...lab, guests: [guest] });
     return [migrate(lab, guest, to, accelerator)];

@@ -7,6 +7,7 @@ import { findLabFileForName, findRegistryEntryByName } from '../labs/find-lab.ts
 import { readLabRegistry } from '../labs/registry.ts';
 import { listSharedConnectionNames } from '../labs/host-location.ts';
 import type { LabContext } from '../labs/context.ts';
+import { labCommand } from '../model/hint.ts';
 
 /**
  * Deletes everything that was created for the lab.
@@ -17,7 +18,7 @@ export async function destroyLab(baseSession: Session, options: CommonRunOptions
   const work = async (context: LabContext) => {
     const { lab, place, hosts } = context;
     const destructionHeading = `lab destroy will remove the following from ${lab.name}`;
-    await place.remove(context, { ...options, command: 'lab destroy', destructionHeading });
+    await place.remove(context, { ...options, command: labCommand('destroy'), destructionHeading });
     if (options.dryRun) return;
     await hosts.close();
     await Promise.all(listSharedConnectionNames(lab).map(closeSshConnectionIfUnused));

@@ -7,11 +7,12 @@ import { withLabContext } from '../labs/open.ts';
 import { collectDoctorFindings, createDoctorReaders } from './diagnosis/diagnose-run.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
 import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
-import { emitNotice, addLabSelectionFlags, type Session } from '../labs/session.ts';
+import { emitNotice, type Session } from '../labs/session.ts';
 import { readActiveRun, runChapters, describeActiveRun } from './run-chapters.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import type { LabContext } from '../labs/context.ts';
 import { buildUpChapters } from './up-chapters.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 /**
  * Checks fencing layer by layer. Without `fix`, this is read-only: it takes no lock and fences no guest.
@@ -40,20 +41,10 @@ export async function runDoctor(
 async function buildDoctorReport(context: LabContext): Promise<DoctorReport> {
   await assertLabExists(context);
   const { session, lab } = context;
-  const [rawFindings, activeRun] = await Promise.all([collectDoctorFindings(context), readActiveRun(context)]);
+  const [findings, activeRun] = await Promise.all([collectDoctorFindings(context), readActiveRun(context)]);
   if (activeRun) emitNotice(session, `${describeActiveRun(activeRun)}; some checks may fail until it finishes`);
-  const findings = rawFindings.map((finding) => ({
-    ...finding,
-    cause: finding.cause && withSessionOptions(finding.cause, session),
-  }));
   return { lab: lab.name, where: formatLabLocation(lab), findings, diagnosis: diagnoseFindings(findings) };
 }
-
-/** Adds the session's --file, --name and --host options to the suggested fix command. */
-const withSessionOptions = (cause: Cause, { file, name, host }: Session): Cause => ({
-  ...cause,
-  fix: { ...cause.fix, command: addLabSelectionFlags(cause.fix.command, { file, name, host }) },
-});
 
 /**
  * Applies a fix in a normal run, which takes the lock.
@@ -69,7 +60,7 @@ async function applyFix(context: LabContext, cause: Cause, layer: string): Promi
   if (!repair && !chapters) {
     emitNotice(
       context.session,
-      `this problem cannot be fixed automatically; to fix it manually, run: ${formatFixCommand(cause.fix)}`,
+      advise('this problem cannot be fixed automatically; to fix it manually, run: ', formatFixCommand(cause.fix)),
     );
     return false;
   }
@@ -80,7 +71,7 @@ async function applyFix(context: LabContext, cause: Cause, layer: string): Promi
     yes: true,
     brief: true,
     mayRerunSteps: true,
-    command: 'lab doctor --fix',
+    command: labCommand('doctor', '--fix'),
   });
   return true;
 }

@@ -17,6 +17,7 @@ import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { readActiveFaults } from '../steps/active-faults.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labCommand, labUp } from '../model/hint.ts';
 
 /**
  * Stops the cluster, then the guests.
@@ -26,12 +27,15 @@ import type { LabContext } from '../labs/context.ts';
 export function stopLab(session: Session, options: CommonRunOptions = {}): Promise<boolean> {
   const work = async (context: LabContext) => {
     if (await isLabMissing(context)) {
-      emitNotice(session, (await createLabNotFoundError(context, false)).explain(String));
+      emitNotice(session, (await createLabNotFoundError(context, false)).explain());
       return false;
     }
     await notifyIfNeverProvisioned(context);
     const stoppedHosts = await context.place.readStoppedHosts();
-    await runChapters(context, await buildStopChapters(context, stoppedHosts), { ...options, command: 'lab down' });
+    await runChapters(context, await buildStopChapters(context, stoppedHosts), {
+      ...options,
+      command: labCommand('down'),
+    });
     return true;
   };
   return withExistingLabContext(session, work, { changes: !options.dryRun });
@@ -48,7 +52,7 @@ async function buildStopChapters(context: LabContext, stoppedHosts: readonly Hos
     // Pacemaker will not stop until it has fenced the lost guests, which only their host can confirm.
     throw new LabError(
       `cannot stop the cluster while a host (${stoppedHosts.join(', ')}) is powered off`,
-      'to start the host, run: lab up',
+      advise('to start the host, run: ', labUp),
     );
   }
   await notifyIfOwnedByOtherUser(context);

@@ -11,13 +11,14 @@ import { readIfReachable, LabError, RefusedError } from '../model/errors.ts';
 import { formatProblemFix, listErrors, listFencingProblems } from '../drivers/clusters/problems.ts';
 import type { LabContext } from '../labs/context.ts';
 import { buildUpChapters } from './up-chapters.ts';
+import { advise, labCommand, labUp } from '../model/hint.ts';
 
 /**
  * Sends a no-op request from each guest to the fence daemon, even if the test passed before. No guest is fenced.
  * @throws LabError if a running cluster's devices cannot fence a node, or any error from `runChapters`
  */
 export async function runNoOpFenceTest(session: Session, options: CommonRunOptions = {}): Promise<void> {
-  const runOptions = { ...options, rerunVerifications: true, command: 'lab fence-test' };
+  const runOptions = { ...options, rerunVerifications: true, command: labCommand('fence-test') };
   await withLabContext(session, async (context) => {
     await assertGuestsRunning(context);
     await runChapters(context, selectChaptersById(buildUpChapters(context), [chapterIds.fenceTest]), runOptions);
@@ -30,7 +31,7 @@ async function assertGuestsRunning({ lab, hosts }: LabContext): Promise<void> {
   const { readState } = getDrivers(lab).hypervisor;
   const states = await Promise.all(lab.guests.map((guest) => readState(hosts.host(guest.host), guest)));
   if (states.some(isDomainAlive)) return;
-  throw new RefusedError(`no guest of ${lab.name} is running`, 'to start the lab, run: lab up');
+  throw new RefusedError(`no guest of ${lab.name} is running`, advise('to start the lab, run: ', labUp));
 }
 
 /** Checks the cluster's fence devices, whose options may differ from those used by the test. */
@@ -48,5 +49,5 @@ async function assertClusterCanFence({ lab, hosts, session }: LabContext): Promi
       cause.fix && formatProblemFix(cause.fix, lab.guests),
     );
   for (const { message, fix } of listErrors(problems))
-    emitNotice(session, `the cluster is not healthy: ${message}; ${formatProblemFix(fix, lab.guests)}`);
+    emitNotice(session, advise(`the cluster is not healthy: ${message}; `, formatProblemFix(fix, lab.guests)));
 }

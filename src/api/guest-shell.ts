@@ -10,6 +10,7 @@ import { withLabContext } from '../labs/open.ts';
 import type { Session } from '../labs/session.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
+import type { Hint } from '../model/hint.ts';
 import type * as Zx from 'zx/core';
 
 /**
@@ -53,7 +54,7 @@ interface SpawnOptions {
 /** Creates the `$` for the named guest. */
 export function createGuestShell(session: Session, guest: string, onCall?: CallListener): GuestShell {
   const zx = loadZx();
-  const unsupportedOption = (option: string, hint: string) =>
+  const unsupportedOption = (option: string, hint: Hint) =>
     invalidInput(`guest('${guest}').$`, `the "${option}" option is not supported`, hint);
 
   function spawnInGuest(line: string, _args: unknown, { cwd, env = {}, stdio }: SpawnOptions) {

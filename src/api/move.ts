@@ -8,6 +8,7 @@ import { runChapters, type CommonRunOptions } from './run-chapters.ts';
 import type { Session } from '../labs/session.ts';
 import { poll } from '../util/poll.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labUp, formatHint, labCommand } from '../model/hint.ts';
 
 interface MoveResult {
   /** Whether the guest was already on the target host. */
@@ -30,17 +31,23 @@ export function moveGuest(
     const { lab } = context;
     const guest = getGuestByName(lab, name);
     const host = getHostByName(lab, hostName);
-    const command = `lab move ${name} ${host.name}`;
+    const command = labCommand('move', name, host.name);
     if (guest.host === host.name) {
-      if (context.journal.isResuming(command))
+      if (context.journal.isResuming(formatHint(command)))
         await runChapters(context, [finishMoveChapter(lab, guest)], { ...options, command });
       return { wasThere: true };
     }
     if (!lab.image.shared)
       throw new LabError(
         `cannot migrate ${name} because its disk is local to ${guest.host} (image.shared is false in lab.yaml)`,
-        `to recreate ${name} on ${host.name}, remove the guest from lab.yaml and run lab up, ` +
-          `then add it back with "host: ${host.name}" and run lab up again`,
+        advise(
+          `to recreate ${name} on ${host.name}, remove the guest from lab.yaml and run `,
+          labUp,
+          ', ',
+          `then add it back with "host: ${host.name}" and run `,
+          labUp,
+          ' again',
+        ),
       );
     const { migrate } = getDrivers(lab).hypervisor;
     if (!migrate)

@@ -16,8 +16,9 @@ import { createStallOptions, addRootCauseToEvidence, explainStepFailure } from '
 import { findBlockingHolder } from '../labs/lab-lock.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from '../labs/confirm.ts';
-import { assertNotInterrupted, emitSessionEvent, emitNotice, appendLabSelectionFlags } from '../labs/session.ts';
+import { assertNotInterrupted, emitSessionEvent, emitNotice, formatSessionHint } from '../labs/session.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labCommand, Advice, formatHint } from '../model/hint.ts';
 
 /** User options that apply to every run. */
 export interface CommonRunOptions {
@@ -30,8 +31,8 @@ export interface CommonRunOptions {
 }
 
 interface ChapterRunOptions extends CommonRunOptions {
-  /** The command that resumes the run, without the lab selection options. */
-  readonly command: string;
+  /** The command that resumes the run. */
+  readonly command: Advice;
   /** The heading for the list of destructive changes that the user is asked to approve. */
   readonly destructionHeading?: string;
   /**
@@ -50,13 +51,9 @@ interface ChapterRunOptions extends CommonRunOptions {
   readonly mayRerunSteps?: boolean;
 }
 
-function createRunFailedError(
-  ended: readonly StepEvent[],
-  chapters: readonly Chapter[],
-  options: string,
-): RunFailedError {
+function createRunFailedError(ended: readonly StepEvent[], chapters: readonly Chapter[]): RunFailedError {
   const failed = ended.filter(({ verdict }) => verdict === 'failed');
-  const failures = groupStepFailures(failed, options);
+  const failures = groupStepFailures(failed);
   const lines = failures.flatMap(({ steps, failure, isConflictList }) =>
     isConflictList ? [failure.message] : steps.map(({ title, id }) => `${title} (${id}): ${failure.message}`),
   );
@@ -107,23 +104,19 @@ export async function runChapters(context: LabContext, chapters: readonly Chapte
   const events: RunProgress = { ended: [], running: new Map() };
   const options = await buildEngineOptions(context, chapters, run, events);
   const lock = isDryRun ? undefined : await context.takeLock();
-  const resume = appendLabSelectionFlags(run.command, session);
-  const selection = appendLabSelectionFlags('', session);
   let isLabDeleted = false;
   try {
     await session.onEvent?.({
       event: 'run-began',
-      resume,
-      options: selection,
+      resume: run.command,
       dryRun: isDryRun ? collectDryRunFacts(context) : undefined,
       isBrief,
     });
-    if (!isDryRun) await journal.begin(resume);
+    if (!isDryRun) await journal.begin(formatSessionHint(session, run.command));
     const runEngine = isDryRun ? executeDryRun : executeRun;
     const running = runEngine({ ...options, signal: createStopSignal(context, lock) });
     await running.finally(session.onWait?.(() => getProgress(events)));
-    if (events.ended.some(({ verdict }) => verdict === 'failed'))
-      throw createRunFailedError(events.ended, chapters, selection);
+    if (events.ended.some(({ verdict }) => verdict === 'failed')) throw createRunFailedError(events.ended, chapters);
     isLabDeleted = run.deletesLab === true;
     return events.ended as readonly StepEvent[];
   } finally {
@@ -163,7 +156,8 @@ async function buildEngineOptions(
   events: RunProgress,
 ) {
   const { session, lab, hosts, journal, place } = context;
-  const { yes = false, destructionHeading: heading = `${run.command} will destroy` } = run;
+  const command = formatHint(run.command);
+  const { yes = false, destructionHeading: heading = `${command} will destroy` } = run;
   return {
     lab: lab.name,
     where: formatLabLocation(lab),
@@ -188,7 +182,7 @@ async function buildEngineOptions(
     approveDestructive:
       yes || run.isDestructionRequested
         ? undefined
-        : (destructiveChanges) => confirmDestructiveChanges(session, run.command, heading, destructiveChanges),
+        : (destructiveChanges) => confirmDestructiveChanges(session, command, heading, destructiveChanges),
     explain: async (verification, evidence) =>
       verification.purpose === 'fencing-test' ? addRootCauseToEvidence(context, evidence) : evidence,
     explainFailure: (step) => explainStepFailure(context, step),
@@ -210,11 +204,16 @@ function createStopSignal({ session }: LabContext, lock: Lock | undefined): Abor
 export async function assertLabOwnership({ session, lab, hosts, creatorFile }: LabContext): Promise<void> {
   const other = session.adopt?.includes(lab.name) ? undefined : await creatorFile.readOtherCreator(hosts);
   if (other === undefined) return;
-  const adopt = appendLabSelectionFlags(`lab up --adopt ${lab.name}`, session);
+  const adopt = labCommand('up', '--adopt', lab.name);
   throw invalidInput(
     getLabFilePath(session.chosen),
     `the lab ${lab.name} on ${formatLabLocation(lab)} was created by ${other}`,
-    `to create a separate lab, run: lab up --name NEW; to take over this one, run: ${adopt}`,
+    advise(
+      'to create a separate lab, run: ',
+      labCommand('up', '--name', 'NEW'),
+      '; to take over this one, run: ',
+      adopt,
+    ),
   );
 }
 

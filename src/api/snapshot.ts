@@ -26,17 +26,18 @@ import { clearRestoreDue, readOutstandingRestore } from './preflight/outstanding
 import { confirmDangerousCommand } from '../labs/confirm.ts';
 import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { assertSnapshotLayoutMatches } from '../steps/snapshot-layout.ts';
-import { appendLabSelectionFlags, emitNotice } from '../labs/session.ts';
+import { emitNotice } from '../labs/session.ts';
 import { assertLabOwnership, type CommonRunOptions, runChapters } from './run-chapters.ts';
 import type { LabContext } from '../labs/context.ts';
 import { buildUpChapters } from './up-chapters.ts';
+import { type Hint, advise, labCommand, labUp, Advice, formatHint } from '../model/hint.ts';
 
 interface RestoreOptions extends CommonRunOptions {
   /** The command that the user ran, if the restore is only one part of it. */
-  readonly command?: string;
+  readonly command?: Advice;
 }
 
-const createSnapshotError = (message: string, hint: string) => invalidInput('lab snapshot', message, hint);
+const createSnapshotError = (message: string, hint: Hint) => invalidInput('lab snapshot', message, hint);
 
 /** Whether the lab supports point-in-time snapshots. */
 export const canSnapshot = (context: LabContext): boolean =>
@@ -53,11 +54,13 @@ export function getSnapshotDriver(context: LabContext): SnapshotDriver {
   const lab = context.place.getSnapshotTarget(context.lab);
   const snapshots = getDrivers(lab).hypervisor.snapshots?.(lab);
   if (snapshots) return snapshots;
-  const backUp = 'to back up the lab, run lab down and copy all guest disks and shared disks';
+  const backUp = advise('to back up the lab, run ', labCommand('down'), ' and copy all guest disks and shared disks');
   throw createSnapshotError(
     'snapshots are not supported on a dedicated Xen host, which cannot save guest memory and disks atomically; ' +
       'lab test depends on them too',
-    getDrivers(lab).hypervisor.sandbox ? `${backUp}; to use snapshots, create the lab with --host sandbox` : backUp,
+    getDrivers(lab).hypervisor.sandbox
+      ? advise(backUp, '; to use snapshots, create the lab with --host sandbox')
+      : backUp,
   );
 }
 
@@ -90,7 +93,10 @@ async function assertSnapshotExists(context: LabContext, name: string): Promise<
   if (names.includes(name)) return;
   throw createSnapshotError(
     `snapshot "${name}" does not exist`,
-    `available snapshots: ${names.join(', ') || 'none; to create one, run: lab snapshot save NAME'}`,
+    advise(
+      'available snapshots: ',
+      names.join(', ') || advise('none; to create one, run: ', labCommand('snapshot', 'save', 'NAME')),
+    ),
   );
 }
 
@@ -107,7 +113,7 @@ async function assertGuestsCreated(context: LabContext, action: string): Promise
   if (!guest) return;
   throw new RefusedError(
     `cannot ${action}, because lab up has not finished creating ${guest.name}`,
-    `to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
+    advise('to finish building the lab, run: ', labUp),
   );
 }
 
@@ -117,10 +123,13 @@ async function assertGuestsCreated(context: LabContext, action: string): Promise
  */
 export async function saveSnapshot(context: LabContext, name: string): Promise<void> {
   assertValidName(name);
-  const command = `lab snapshot save ${name}`;
+  const command = labCommand('snapshot', 'save', name);
   const [exists, unfinished] = await Promise.all([hasSnapshot(context, name), readInterruptedSave(context)]);
-  if (exists && unfinished !== name && !context.journal.isResuming(command))
-    throw createSnapshotError(`snapshot "${name}" already exists`, `to delete it, run: lab snapshot delete ${name}`);
+  if (exists && unfinished !== name && !context.journal.isResuming(formatHint(command)))
+    throw createSnapshotError(
+      `snapshot "${name}" already exists`,
+      advise('to delete it, run: ', labCommand('snapshot', 'delete', name)),
+    );
   if (unfinished === undefined) await assertGuestsCreated(context, 'save a snapshot');
   const chapters = [saveSnapshotChapter(context.lab, getSnapshotDriver(context), name, unfinished)];
   if (unfinished !== undefined || !(await needsCleanShutdown(context))) {
@@ -133,7 +142,7 @@ export async function saveSnapshot(context: LabContext, name: string): Promise<v
   } finally {
     // Restart even after Ctrl-C.
     const session = { ...context.session, signal: context.session.broken };
-    await restartCluster({ ...context, session }, { command: 'lab up', yes: true });
+    await restartCluster({ ...context, session }, { command: labUp, yes: true });
   }
 }
 
@@ -166,7 +175,7 @@ async function needsCleanShutdown(context: LabContext): Promise<boolean> {
  */
 export async function restartCluster(
   context: LabContext,
-  options: RestoreOptions & { readonly command: string },
+  options: RestoreOptions & { readonly command: Advice },
   withResources = true,
 ): Promise<void> {
   // Allow steps to be rerun: on a busy machine, Pacemaker's controller can exit at startup and get its node fenced.
@@ -180,8 +189,8 @@ export async function restartCluster(
  */
 export async function deleteSnapshot(context: LabContext, name: string): Promise<void> {
   assertValidName(name);
-  const command = `lab snapshot delete ${name}`;
-  if (!context.journal.isResuming(command)) await assertSnapshotExists(context, name);
+  const command = labCommand('snapshot', 'delete', name);
+  if (!context.journal.isResuming(formatHint(command))) await assertSnapshotExists(context, name);
   await runChapters(context, [deleteSnapshotChapter(context.lab, getSnapshotDriver(context), name)], {
     isDestructionRequested: true,
     command,
@@ -221,7 +230,7 @@ export async function restoreWithoutPrompt(
   start?: () => Promise<void>,
 ): Promise<void> {
   const snapshots = getSnapshotDriver(context);
-  const runOptions = { command: `lab snapshot restore ${name}`, ...options, yes: true };
+  const runOptions = { command: labCommand('snapshot', 'restore', name), ...options, yes: true };
   await runChapters(context, [restoreSnapshotChapter(context.lab, snapshots, name)], runOptions);
   if (runOptions.dryRun) return;
   // A running experiment also restores its snapshot between faults, and still owes the final restore.
@@ -239,7 +248,7 @@ export async function finishInterruptedSnapshot(context: LabContext, options: Co
   if (restoring !== undefined) await restoreWithoutPrompt(context, restoring, options);
   else if (saving !== undefined) {
     const chapters = [finishSaveChapter(context.lab, getSnapshotDriver(context), saving)];
-    await runChapters(context, chapters, { ...options, command: 'lab up' });
+    await runChapters(context, chapters, { ...options, command: labUp });
     if (!(await hasSnapshot(context, saving)))
       emitNotice(context.session, `snapshot "${saving}" was not saved because the save was interrupted`);
   }

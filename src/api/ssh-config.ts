@@ -8,6 +8,7 @@ import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
 import { quoteSshPath } from '../model/quote.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labUp } from '../model/hint.ts';
 
 interface SshConfig {
   readonly path: string;
@@ -29,7 +30,7 @@ export async function writeSshConfig(context: LabContext): Promise<SshConfig> {
     [loginKey, knownHosts].map((path) => hosts.host(host.name).readFile(path)),
   );
   if (!keyBytes || !knownHostsBytes)
-    throw new NotReadyError(lab.name, `${lab.name} has no guests yet`, 'to create them, run: lab up');
+    throw new NotReadyError(lab.name, `${lab.name} has no guests yet`, advise('to create them, run: ', labUp));
 
   const guests = lab.guests.map(({ name }) => name);
   const inDirectory = (name: string) => join(sshDirectoryPath(journal.path), name);

@@ -6,7 +6,7 @@ import { describeOomKills } from '../drivers/checks/memory.ts';
 import { isLabMissing, createLabNotFoundError, notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
 import { type OutstandingRestore, readOutstandingRestore } from './preflight/outstanding-restore.ts';
 import { type ActiveRun, readActiveRun } from './run-chapters.ts';
-import { addLabSelectionFlags, emitNotice, type Session } from '../labs/session.ts';
+import { emitNotice, type Session } from '../labs/session.ts';
 import { isClusterManaged, applyClusterMembership } from '../drivers/manual-cluster.ts';
 import type { ClusterView } from '../drivers/clusters/view.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
@@ -22,6 +22,7 @@ import { readFaultDescriptions } from '../steps/active-faults.ts';
 import { readInterruptedRestore, readInterruptedSave } from './snapshot.ts';
 import { getUserResourceLocations } from '../drivers/clusters/resource-locations.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labUp, verbatim, type Hint } from '../model/hint.ts';
 
 /** The state of one guest. */
 export interface GuestStatus {
@@ -53,12 +54,12 @@ export interface Status {
    */
   readonly dom0: 'up' | 'down' | 'absent';
   /** Why each stopped sandbox host exited, by host name. Any lines after the first are a hint. */
-  readonly exitReasons?: Readonly<Record<string, string>>;
+  readonly exitReasons?: Readonly<Record<string, Hint>>;
   /** The unreachable hosts, provided that at least one other host is reachable. */
   readonly unreachable?: readonly string[];
   /** `kvm` or `emulation`. Undefined for Xen and for containers. */
   readonly accelerator?: string;
-  readonly emulationReason?: string;
+  readonly emulationReason?: Hint;
   /** Empty if the hosts are down. */
   readonly guests: readonly GuestStatus[];
   /** Whether the cluster has quorum. Undefined if there is no cluster or its state is unknown. */
@@ -81,11 +82,11 @@ export interface Status {
   /** The current leaders, by service name. Only set for a service without Pacemaker. */
   readonly leaders?: Readonly<Record<string, readonly string[]>>;
   /** Other cluster problems, such as `stonith-enabled` being false. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Hint[];
   /** Whether the cluster has no problems other than warnings. Undefined if no cluster is running. */
   readonly healthy?: boolean;
   /** The cluster's problems in causal order. `name` is one of the causes of `lab doctor`, and `fix` is a hint. */
-  readonly problems?: readonly (Pick<ClusterProblem, 'name' | 'severity' | 'message'> & { readonly fix?: string })[];
+  readonly problems?: readonly (Pick<ClusterProblem, 'name' | 'severity' | 'message'> & { readonly fix?: Hint })[];
   readonly activeRun?: ActiveRun;
   /** The last run, if it was killed. */
   readonly unfinished?: UnfinishedRun;
@@ -96,7 +97,7 @@ export interface Status {
   /** Set if a check or test has ended without restoring the lab. `healthy` is then false. */
   readonly outstandingRestore?: OutstandingRestore;
   /** How to access a lab of the same name created by `sudo lab up` or, if the lab is absent, which labs exist. */
-  readonly elsewhere?: string;
+  readonly elsewhere?: Hint;
 }
 
 /**
@@ -170,7 +171,7 @@ async function collectStatus(context: LabContext): Promise<Status> {
 }
 
 /** @param problems - undefined if the cluster cannot be read */
-function describeHealth({ lab, session }: LabContext, problems: readonly ClusterProblem[] | undefined) {
+function describeHealth({ lab }: LabContext, problems: readonly ClusterProblem[] | undefined) {
   // `guests` and `quorate` already show these two.
   const unshown = (problems ?? []).filter(({ name }) => name !== 'node-missing' && name !== 'not-quorate');
   const failedResources = [...new Set(unshown.flatMap(({ failedResource }) => failedResource ?? []))];
@@ -181,7 +182,7 @@ function describeHealth({ lab, session }: LabContext, problems: readonly Cluster
       name,
       severity,
       message,
-      fix: fix && addLabSelectionFlags(formatProblemFix(fix, lab.guests), session),
+      fix: fix && formatProblemFix(fix, lab.guests),
     })),
     warnings: unshown.map(({ message }) => message),
   };
@@ -239,9 +240,9 @@ async function warnIfOtherCreator({ session, lab, hosts, creatorFile }: LabConte
 
 async function readDownStatus(
   context: LabContext,
-): Promise<{ readonly dom0: 'absent' | 'down'; readonly elsewhere?: string }> {
+): Promise<{ readonly dom0: 'absent' | 'down'; readonly elsewhere?: Hint }> {
   const { place } = context;
-  if (await place.isAbsent()) return { dom0: 'absent', elsewhere: (await createLabNotFoundError(context)).hint };
+  if (await place.isAbsent()) return { dom0: 'absent', elsewhere: (await createLabNotFoundError(context)).advice };
   return { dom0: 'down', elsewhere: await place.findOtherOwnerHint() };
 }
 
@@ -276,7 +277,7 @@ async function readHostExitReasons({ place }: LabContext): Promise<Status['exitR
 }
 
 /** Explains why the guests are running without KVM and how to fix it. */
-async function explainEmulation({ hosts, lab }: LabContext, host: string): Promise<string | undefined> {
+async function explainEmulation({ hosts, lab }: LabContext, host: string): Promise<Hint | undefined> {
   const on = (name: string) => hosts.host(name);
   return getDrivers(lab).hypervisor.readEmulationReason?.({ host: on(host), on }, scopeLabToHost(lab, host));
 }
@@ -298,7 +299,7 @@ function findPrimaryView(views: readonly NodeView[]): NodeView | undefined {
 }
 
 /** Describes the problems of individual guests. */
-async function readGuestWarnings(context: LabContext, readings: readonly GuestReading[]): Promise<readonly string[]> {
+async function readGuestWarnings(context: LabContext, readings: readonly GuestReading[]): Promise<readonly Hint[]> {
   const { lab, hosts } = context;
   const reachable = lab.guests.filter((_, n) => readings[n]?.isStateKnown && readings[n].guest.system !== 'off');
   const withoutView = reachable.filter((guest) => !readings[lab.guests.indexOf(guest)]?.cluster);
@@ -316,19 +317,20 @@ async function readGuestWarnings(context: LabContext, readings: readonly GuestRe
  * Warns about guests that the user configured as nodes but that have no running cluster.
  * @param guests - reachable guests that returned no cluster view
  */
-async function readStoppedNodeWarnings(
-  { lab, hosts }: LabContext,
-  guests: readonly Guest[],
-): Promise<readonly string[]> {
+async function readStoppedNodeWarnings({ lab, hosts }: LabContext, guests: readonly Guest[]): Promise<readonly Hint[]> {
   const { isNode } = getDrivers(lab).cluster;
   if (isClusterManaged(lab) || !isNode) return [];
   const isSetUp = async (guest: Guest) => (await readIfReachable(() => isNode(hosts.host(guest.name), guest))) ?? false;
   const names = (await filterAsync(guests, isSetUp)).map(({ name }) => name).join(', ');
   if (names === '') return [];
-  const hint =
-    'if the cluster is running on another node, run lab up; ' +
-    'otherwise, log in to a guest and run: pcs cluster start --all';
-  return [`a cluster is configured on ${names} but is stopped or not responding; ${hint}`];
+  const hint = advise(
+    'if the cluster is running on another node, run ',
+    labUp,
+    '; ',
+    'otherwise, log in to a guest and run: ',
+    verbatim('pcs cluster start --all'),
+  );
+  return [advise(`a cluster is configured on ${names} but is stopped or not responding; `, hint)];
 }
 
 /** Describes the nodes that have formed a cluster of their own. */

@@ -15,7 +15,7 @@ import { confirmFilesOutsideProject } from './preflight/outside-files.ts';
 import { findOutstandingRestoreError } from './preflight/outstanding-restore.ts';
 import { assertEditsApplicable } from './preflight/applicable-edits.ts';
 import { runChapters, type CommonRunOptions } from './run-chapters.ts';
-import { emitNotice, appendLabSelectionFlags, type Session, toQuietSession } from '../labs/session.ts';
+import { emitNotice, type Session, toQuietSession } from '../labs/session.ts';
 import { assertLayoutApplied } from './preflight/unapplied-edits.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { computePlan } from '../engine/plan.ts';
@@ -30,7 +30,8 @@ import { assertPersistentMountPoints } from '../config/mounts.ts';
 import type { LabContext } from '../labs/context.ts';
 import { buildUpChapters } from './up-chapters.ts';
 import type { Capabilities } from '../labs/place.ts';
-import { chapterIds } from '../model/ids.ts';
+import { advise, labUp, labUpAdopting } from '../model/hint.ts';
+import { hostsChapterId } from '../model/ids.ts';
 
 export interface ProvisionOptions extends CommonRunOptions {
   /** The IDs of the chapters to run, such as `['4']`. Default: all. */
@@ -51,19 +52,16 @@ export async function provisionLab(
   { only, without, skipsHealthChapter, ...runOptions }: ProvisionOptions = {},
 ): Promise<{ readonly lab: Lab; readonly capabilities: Capabilities; readonly steps: readonly StepEvent[] }> {
   if (only && without) throw invalidInput('lab up', 'the "only" and "without" options are mutually exclusive');
-  const flags = [
-    ...(session.adopt ?? []).flatMap((name) => ['--adopt', name]),
-    ...(without ?? []).flatMap((name) => ['--without', name]),
-  ];
-  const command = ['lab up', ...flags].join(' ');
+  const flags = (without ?? []).flatMap((name) => ['--without', name]);
+  const command = labUpAdopting(session.adopt, ...flags);
   return withStartedHosts(session, runOptions, async (context, options, edits) => {
     const { lab, place } = context;
     const all = skipsHealthChapter ? omitHealthChapter(buildUpChapters(context)) : buildUpChapters(context);
     // The real run starts stopped hosts whichever chapters are selected, so its dry run shows that too.
-    const ids = only && (await isOnStoppedHosts(context)) ? [chapterIds.hosts, ...only] : only;
+    const ids = only && (await isOnStoppedHosts(context)) ? [hostsChapterId, ...only] : only;
     const chapters = without ? buildPartialClusterChapters(lab, all, without) : selectChaptersById(all, ids);
     const allSteps = only && [...listChapterSteps(edits), ...listStepsWithDependencies(all, chapters)];
-    const unmet = only && (await findUnmetDependencies(context, all, chapters, command));
+    const unmet = only && (await findUnmetDependencies(context, all, chapters));
     if (unmet && !options.dryRun) throw invalidInput('--only', unmet.message, unmet.hint);
     if (without) await assertCanStartWithout(context, without);
     const removedNames = lab.leaving.map(({ name }) => name).join(', ');
@@ -94,7 +92,7 @@ export async function provisionLab(
 async function reportOutstandingRestore<T>(context: LabContext, running: Promise<T>): Promise<T> {
   const result = await running.catch(async (error: unknown) => {
     const cause = error instanceof RunFailedError && (await findOutstandingRestoreError(context));
-    if (cause) emitNotice(context.session, cause.explain(String));
+    if (cause) emitNotice(context.session, cause.explain());
     throw error;
   });
   const outstanding = await findOutstandingRestoreError(context);
@@ -113,33 +111,27 @@ async function isOnStoppedHosts({ lab, hosts, place }: LabContext): Promise<bool
  * @throws RefusedError unless `lab up` has done so, or if the remaining nodes cannot gain quorum
  */
 async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
-  const { lab, hosts, session } = context;
+  const { lab, hosts } = context;
   const on = (name: string) => hosts.host(name);
   if (await isOnStoppedHosts(context)) return;
   const action = `start the cluster without ${joinWithAnd(absent)}`;
   assertLayoutApplied(context, action);
   const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
   const readers = { host: on(lab.firstHost.name), on };
-  const up = appendLabSelectionFlags('lab up', session);
   if ((await isClusterConfigured(readers, lab, nodes)) === false)
     throw new RefusedError(
       `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,
-      `if a guest cannot boot, remove it from lab.yaml for now; to finish building the lab, run: ${up}`,
+      advise('if a guest cannot boot, remove it from lab.yaml for now; to finish building the lab, run: ', labUp),
     );
   if (!(await canGainQuorum(readers, lab, nodes)))
     throw new RefusedError(
       `cannot ${action}, because ${joinWithAnd(nodes.map(({ name }) => name))} alone would not have quorum`,
-      `if a guest cannot boot, remove it from lab.yaml for now; to start all the guests, run: ${up}`,
+      advise('if a guest cannot boot, remove it from lab.yaml for now; to start all the guests, run: ', labUp),
     );
 }
 
 /** Returns a message and hint if `--only` omits an incomplete chapter that the selected ones depend on. */
-async function findUnmetDependencies(
-  context: LabContext,
-  all: readonly Chapter[],
-  selected: readonly Chapter[],
-  command: string,
-) {
+async function findUnmetDependencies(context: LabContext, all: readonly Chapter[], selected: readonly Chapter[]) {
   if (await isOnStoppedHosts(context)) return undefined;
   const { hosts, journal, session } = context;
   const planned = await computePlan(listStepsWithDependencies(all, selected), { hosts, evidenceStore: journal });
@@ -156,9 +148,10 @@ async function findUnmetDependencies(
     message:
       `${formatChapters(ids)} ${ids.length > 1 ? 'depend' : 'depends'} on ` +
       `${formatChapters(prerequisiteIds)}, which must be completed first`,
-    hint:
-      'to apply the dependencies, run: ' +
-      appendLabSelectionFlags([command, ...prerequisiteIds.map((id) => `--only ${id}`)].join(' '), session),
+    hint: advise(
+      'to apply the dependencies, run: ',
+      labUpAdopting(session.adopt, ...prerequisiteIds.flatMap((id) => ['--only', id])),
+    ),
   };
 }
 
@@ -186,9 +179,9 @@ export function withStartedHosts<T>(
     if (options.dryRun) return checkMachineAfterPlan(context, restoreAndWork(context, options));
     if (!context.isOff) return restoreAndWork(context, options);
     await assertEditsApplicable(context, options);
-    await runChapters(context, selectChaptersById(buildUpChapters(context), [chapterIds.hosts]), {
+    await runChapters(context, selectChaptersById(buildUpChapters(context), [hostsChapterId]), {
       ...options,
-      command: 'lab up',
+      command: labUp,
     });
     return withLabContext(session, (started) => restoreAndWork(started, { ...options, brief: true }), openOptions);
   };

@@ -4,7 +4,6 @@ import { filterLabToNodes } from '../config/nodes.ts';
 import { withLabContext } from '../labs/open.ts';
 import { assertLabExists } from '../labs/lab-not-found.ts';
 import {
-  addLabSelectionFlags,
   toCliArgs,
   assertNotInterrupted,
   emitSessionEvent,
@@ -21,6 +20,7 @@ import { pollIgnoringFailures } from '../util/poll.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
 import { type ClusterError, describeProblems, formatProblemFixes, listErrors } from '../drivers/clusters/problems.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labCommand, labUp, joinHints } from '../model/hint.ts';
 
 /** What to wait for. */
 export interface WaitCondition {
@@ -68,10 +68,13 @@ export async function awaitClusterCondition(session: Session, condition: WaitCon
         'lab wait',
         'waiting for a resource or for fencing requires Pacemaker, ' +
           `but the lab's cluster stack is "${context.lab.cluster.stack}"`,
-        'to wait until all nodes are online, run: lab wait',
+        advise('to wait until all nodes are online, run: ', labCommand('wait')),
       );
     if (service && fenced !== undefined) {
-      const hint = `to wait for a new leader, run: lab wait ${service.name} --promoted --not-on ${fenced}`;
+      const hint = advise(
+        'to wait for a new leader, run: ',
+        labCommand('wait', service.name, '--promoted', '--not-on', fenced),
+      );
       throw invalidInput('--fenced', `this option requires Pacemaker; ${service.name} does not use fencing`, hint);
     }
     await assertLabExists(context);
@@ -131,10 +134,7 @@ async function awaitHealthyCluster(context: LabContext, timeoutMs: number): Prom
   // Also wait for the cluster to be idle, since it only starts resources on a node after the node has joined.
   await pollClusterView(context, findProblem, timeoutMs, { untilIdle: true }).catch((error: unknown) => {
     if (!(error instanceof WaitTimeoutError) || errors.length === 0) throw error;
-    throw new LabError(
-      error.message,
-      addLabSelectionFlags(formatProblemFixes(errors, lab.guests).join('\n  '), session),
-    );
+    throw new LabError(error.message, joinHints(formatProblemFixes(errors, lab.guests), '\n  '));
   });
 }
 
@@ -166,7 +166,7 @@ export async function pollClusterView(
   if (!isClusterManaged(lab) && !service) await assertClusterConfigured(context);
   // Wait anyway, because another run may be about to start the sandbox.
   if (lab.hosts.length === 1 && (await place.readStoppedHosts()).length > 0)
-    emitNotice(session, 'the sandbox is not running; to start it, run: lab up');
+    emitNotice(session, advise('the sandbox is not running; to start it, run: ', labUp));
   const nodes = filterLabToNodes(lab).guests.filter(({ name }) => name !== except);
   // A single service view covers all nodes.
   const guests = service ? nodes.slice(0, 1) : nodes;

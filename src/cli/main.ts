@@ -1,11 +1,11 @@
 import { accessSync, constants } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { invalidInput, LabError, RunFailedError } from '../model/errors.ts';
-import { localizeCommands } from './localize-commands.ts';
 import { handleOutputError } from './exit.ts';
 import { readProgressLine } from './progress-line.ts';
 import { installEscapeFilter } from './terminal.ts';
 import { version } from '../util/version.ts';
+import { advise, chainCommands, labCommand } from '../model/hint.ts';
 
 type Entry = readonly [description: string, load: () => Promise<{ readonly command: Command }>];
 
@@ -57,7 +57,7 @@ const commandSynonyms = {
   up: ['start', 'deploy', 'create', 'apply', 'provision', 'launch', 'boot', 'build', 'resume'],
   'up --dry-run': ['plan', 'validate'],
   down: ['stop', 'halt', 'shutdown', 'poweroff', 'suspend'],
-  'down && lab up': ['restart', 'reload', 'reboot'],
+  'down && up': ['restart', 'reload', 'reboot'],
   destroy: ['delete', 'remove', 'rm', 'teardown'],
   'ssh GUEST': ['shell', 'login', 'connect'],
   'ssh GUEST -- COMMAND': ['exec', 'run'],
@@ -69,7 +69,9 @@ const commandSynonyms = {
 /** @throws InvalidInputError if `word` is another tool's name for a lab command */
 function rejectSynonym(word = ''): void {
   const [suggestion] = Object.entries(commandSynonyms).find(([, words]) => words.includes(word)) ?? [];
-  if (suggestion !== undefined) throw invalidInput(word, 'unknown command', `did you mean: lab ${suggestion}`);
+  if (suggestion === undefined) return;
+  const commands = suggestion.split(' && ').map((words) => labCommand(...words.split(' ')));
+  throw invalidInput(word, 'unknown command', advise('did you mean: ', chainCommands(...commands)));
 }
 
 const helpIntro = `lab is a provisioning orchestrator for fenced high-availability clusters.
@@ -154,7 +156,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 async function printError(error: LabError): Promise<void> {
   // Imported lazily, because most commands do not need the wrapping library.
   const { printMessage } = await import('./layout.ts');
-  printMessage(error.explain(localizeCommands));
+  printMessage(error.explain());
 }
 
 function hasWorkingDirectory(): boolean {
@@ -180,10 +182,7 @@ function isWritable(directory: string): boolean {
  * error, whereas lab uses 2.
  */
 function configureCommand(command: Command): void {
-  command.exitOverride().configureOutput({
-    // Help text keeps the plain `lab` because a long path would break its alignment.
-    writeErr: (text) => process.stderr.write(text.includes('Usage: ') ? text : localizeCommands(text)),
-  });
+  command.exitOverride();
   if (command.commands.length === 0)
     command.option('--debug', 'log every command run on a host (set LAB_DEBUG=FILE to log to a file)');
   command.commands.forEach(configureCommand);

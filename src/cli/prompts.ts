@@ -3,6 +3,7 @@ import type { Question } from '../labs/session.ts';
 import { invalidInput, InterruptedError } from '../model/errors.ts';
 import { escapeControlCharacters } from '../util/text.ts';
 import { createRawStream } from './terminal.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 export function printQuestionDetails({ details }: Question): void {
   for (const line of details) process.stderr.write(`${line}\n`);
@@ -20,7 +21,7 @@ export async function promptForConfirmation(question: Question): Promise<boolean
     throw invalidInput(
       cause,
       'cannot prompt for confirmation without a terminal',
-      `to approve non-interactively, use: ${approveWith}`,
+      advise('to approve non-interactively, use: ', verbatim(approveWith)),
     );
   return promptYesOrNo(text);
 }

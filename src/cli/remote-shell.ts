@@ -7,12 +7,12 @@ import { getDrivers } from '../drivers/index.ts';
 import { killProcessGroup, startProgram } from '../hosts/programs.ts';
 import type { Guest } from '../config/lab.ts';
 import type { Argv, HostName, HostPool } from '../model/host.ts';
-import { localizeCommands } from './localize-commands.ts';
 import { addSignalHandler } from './exit.ts';
 import { readProgressLine } from './progress-line.ts';
 import { sh } from '../model/sh.ts';
 import { printMessage } from './layout.ts';
 import type { LabContext } from '../labs/context.ts';
+import { advise, labCommand, labUp } from '../model/hint.ts';
 
 /**
  * Builds the argv for the words after `--` in `lab ssh molly -- ls`. With no words, it starts a login shell. As
@@ -92,13 +92,13 @@ export async function warnIfGuestUnresponsive({ hosts, lab }: LabContext, guest:
   const host = hosts.host(guest.host);
   const findProblem = async () => {
     if (!isDomainAlive(await getDrivers(lab).hypervisor.readState(host, guest)))
-      return `is powered off; to start it, run: ${localizeCommands('lab up')}`;
+      return advise('is powered off; to start it, run: ', labUp);
     if ((await scanGuestSshAddresses(host, lab, [guest])).has(guest.address)) return undefined;
-    return `is not responding yet; to investigate, run: ${localizeCommands(`lab console ${guest.name}`)}`;
+    return advise('is not responding yet; to investigate, run: ', labCommand('console', guest.name));
   };
   // Ignore probe failures; ssh reports its own error.
   const message = await findProblem().catch(() => undefined);
-  if (message !== undefined) printMessage(`${guest.name} ${message}`);
+  if (message !== undefined) printMessage(advise(`${guest.name} `, message));
 }
 
 /**

@@ -1,5 +1,4 @@
 import type { RunStartedEvent, Session, SessionEvent } from '../labs/session.ts';
-import { labProgramArgv, localizeCommands } from './localize-commands.ts';
 import { InterruptHandler } from './interrupt-handler.ts';
 import { printMessage } from './layout.ts';
 import { createCommandObserver } from './observer.ts';
@@ -9,6 +8,8 @@ import { lendTerminalToSsh, readProgressLine, waitProgressLine } from './progres
 import type { createRunReporter } from './reporters/index.ts';
 import { canOverwriteLines, supportsColour, createColourStream } from './terminal.ts';
 import { places } from '../places/index.ts';
+import { labProgramArgv } from './invocation.ts';
+import { advise, Advice, type Hint } from '../model/hint.ts';
 
 /** A session attached to this process's terminal. */
 export interface TerminalSession extends Session {
@@ -21,14 +22,14 @@ export interface TerminalSession extends Session {
 
 interface DisplayedRun {
   readonly reporter: ReturnType<typeof createRunReporter>;
-  readonly resume: string;
+  readonly resume: Advice;
   readonly stopListening: () => void;
 }
 
 /** Reports an exit that leaves no time for the usual summary. */
-function reportEarlyExit(resume: string | undefined): void {
-  const hint = resume === undefined ? '' : `; to resume, run: ${localizeCommands(resume)}`;
-  printMessage(`exiting before all work has stopped, so commands may still be running${hint}`);
+function reportEarlyExit(resume: Advice | undefined): void {
+  const hint = resume === undefined ? '' : advise('; to resume, run: ', resume);
+  printMessage(advise('exiting before all work has stopped, so commands may still be running', hint));
 }
 
 interface DisplayOptions {
@@ -37,7 +38,7 @@ interface DisplayOptions {
 }
 
 function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, steps: NodeJS.WriteStream) {
-  const { resume, options, dryRun, isBrief } = event;
+  const { resume, dryRun, isBrief } = event;
   const { json = false, debug = false } = flags;
   // No in-place updates for a dry run, whose output users scroll and search, or with --debug, whose log lines
   // would garble the display.
@@ -50,7 +51,7 @@ function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, s
     brief: isBrief,
     short: flags.full ? undefined : dryRun,
   };
-  return { ...streams, ...appearance, resume, options };
+  return { ...streams, ...appearance, resume };
 }
 
 /**
@@ -66,7 +67,7 @@ export function createTerminalSession(
   const { json = false, debug = false } = flags;
   /** The run currently being displayed. */
   let run: DisplayedRun | undefined;
-  const note = (message: string) => (run ? run.reporter.note(message) : printMessage(message));
+  const note = (message: Hint) => (run ? run.reporter.note(message) : printMessage(message));
   const interruptions = new InterruptHandler({
     notify: note,
     isInRun: () => run !== undefined,
@@ -92,7 +93,7 @@ export function createTerminalSession(
     if (event.event === 'run-ended') return end();
     // The reporter takes over from the progress line, except with --json, which reports only finished steps.
     if (event.event === 'outline' && !event.dryRun && !json) readProgressLine.hide(true);
-    if (event.event === 'notice') note(localizeCommands(event.message));
+    if (event.event === 'notice') note(event.message);
     else if (event.event === 'resource-failed') note(event.message);
     else if (event.event === 'unasked') printQuestionDetails(event.question);
     else run?.reporter.emit(event);

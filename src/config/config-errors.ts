@@ -3,12 +3,13 @@ import { InvalidInputError, maxDiagnostics } from '../model/errors.ts';
 import { describeLookalike, describeMissingSpace, quoteValueHint } from './yaml-slips.ts';
 import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
 import { suggestClosestName, joinWithOr, formatKeyPath, quoteForMessage } from './message-format.ts';
+import type { Hint } from '../model/hint.ts';
 
 interface ConfigErrorBase {
   readonly path: ConfigKeyPath;
   /** Set if the key is wrong, not its value. */
   readonly at?: 'key';
-  readonly hint?: string;
+  readonly hint?: Hint;
 }
 
 /** A value of the wrong type, format or range. It is reported as `PATH: found X, expected Y`. */
@@ -110,7 +111,7 @@ export function zodIssuesToConfigErrors(
         return [{ path, expected: `a mapping (valid keys: ${expected.replaceAll(' ', ', ')})` }];
       case 'custom': {
         // With `verbatim`, the issue carries a complete message instead of the expected value.
-        const { verbatim, hint }: { verbatim?: boolean; hint?: string } = issue.params ?? {};
+        const { verbatim, hint }: { verbatim?: boolean; hint?: Hint } = issue.params ?? {};
         return [verbatim ? { path, message: issue.message, hint } : { path, expected, hint }];
       }
       default:

@@ -1,40 +1,39 @@
 import { type Document, parseDocument, stringify, type Tags } from 'yaml';
 import type { Lab, Network } from './lab.ts';
-import { parseYamlSource } from './yaml-source.ts';
 
 /** New values for lab.yaml, by key. A mapping is merged into the existing one. */
 export type ConfigPatch = Readonly<Record<string, unknown>>;
 
-const parseValues = (source: string) => parseYamlSource(source, 'lab.yaml').data as ConfigPatch;
+const getWrittenValues = ({ getFile }: Pick<Lab, 'getFile'>) => getFile().yaml.data as ConfigPatch;
 
 /**
  * Formats the lines that the user must put in lab.yaml to apply a patch, one per key:
  * `network: { mac: …, subnet: 192.168.78.0/24 }`. Each line includes the key's unchanged values, so it can replace
  * the old line.
  */
-export function formatPatchedYamlLines({ source }: Pick<Lab, 'source'>, values: ConfigPatch): readonly string[] {
-  const all = mergeConfigPatch(parseValues(source), values);
+export function formatPatchedYamlLines(lab: Pick<Lab, 'getFile'>, values: ConfigPatch): readonly string[] {
+  const all = mergeConfigPatch(getWrittenValues(lab), values);
   const flow = { collectionStyle: 'flow', lineWidth: 0 } as const;
   return Object.keys(values).map((key) => `${key}: ${stringify(all[key], flow).trim()}`);
 }
 
 /** Nests new network settings under the key that this lab.yaml uses: `networks` or `network`. */
 export const buildNetworkPatch = (
-  { source }: Pick<Lab, 'source'>,
+  lab: Pick<Lab, 'getFile'>,
   { name }: Pick<Network, 'name'>,
   values: ConfigPatch,
 ): ConfigPatch =>
-  Object.hasOwn(parseValues(source), 'networks') ? { networks: { [name]: values } } : { network: values };
+  Object.hasOwn(getWrittenValues(lab), 'networks') ? { networks: { [name]: values } } : { network: values };
 
 /**
  * Returns a patch that gives guests new names and settings. They keep their other settings.
  * @param guests - every guest, by its current name
  */
 export function buildGuestsPatch(
-  { source }: Pick<Lab, 'source'>,
+  lab: Pick<Lab, 'getFile'>,
   guests: ReadonlyMap<string, { readonly name: string; readonly values: ConfigPatch }>,
 ): ConfigPatch {
-  const written = parseValues(source).guests;
+  const written = getWrittenValues(lab).guests;
   const entries = [...guests].flatMap(([oldName, { name, values }]) => {
     const settings = isMapping(written) && isMapping(written[oldName]) ? written[oldName] : {};
     return [[oldName, undefined] as const, [name, { ...settings, ...values }] as const];

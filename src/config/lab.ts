@@ -5,6 +5,7 @@ import { parseSubnet, type Subnet, numberToIpv4 } from './addresses.ts';
 import type { ImageInstallMethod } from './schema/image.ts';
 import type { LabSpec, NetworkSpec, LabConfig } from './schema/index.ts';
 import type { YamlSource } from './yaml-source.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 export type { ImageInstallMethod };
 
@@ -430,7 +431,10 @@ export function getGuestByName({ guests, name: lab }: Lab, name = '', noun: 'gue
  */
 export function getHostByName({ hosts }: Lab, name: string): LabHost {
   if (hosts.length === 1)
-    throw new LabError('this lab has only one host', 'to create two sandbox hosts, run: lab up --hosts 2');
+    throw new LabError(
+      'this lab has only one host',
+      advise('to create two sandbox hosts, run: ', labCommand('up', '--hosts', '2')),
+    );
   const host = hosts.find((candidate) => candidate.name === name);
   if (host) return host;
   const names = hosts.map((candidate) => candidate.name).join(', ');

@@ -2,6 +2,7 @@ import type { ConfigError } from './config-errors.ts';
 import type { LabHost } from './lab.ts';
 import type { LabSpec } from './schema/index.ts';
 import { quoteForMessage } from './message-format.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 /**
  * Validates the host-related settings in lab.yaml.
@@ -14,7 +15,7 @@ export function* validateHostConfig(spec: LabSpec, hosts: readonly LabHost[]): G
   if (names.length > 1 && !spec.image.shared) yield* validateUnsharedImages(spec);
 }
 
-const twoHostsHint = 'to create two sandbox hosts, run: lab up --hosts 2';
+const twoHostsHint = advise('to create two sandbox hosts, run: ', labCommand('up', '--hosts', '2'));
 
 /** A guest must run on one of the lab's hosts and must not share a name with any of them. */
 function* validateGuestPlacement({ guests }: LabSpec, hosts: readonly string[]): Generator<ConfigError> {

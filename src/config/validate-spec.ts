@@ -15,6 +15,7 @@ import { validateNetworks, listReservedAddresses } from './networks.ts';
 import { toGuestHostname, filterConfigToNodes } from './nodes.ts';
 import { pluralize } from '../util/text.ts';
 import { MiB } from './sizes.ts';
+import { type Hint, advise, labUp } from '../model/hint.ts';
 
 /* Cross-field validation of lab.yaml. Individual values are validated in schema/values.ts. */
 
@@ -54,7 +55,7 @@ interface UniqueValue extends Pick<ConfigError, 'path' | 'at'> {
 }
 
 /** Yields an error for each duplicate value. */
-function* validateUnique(values: readonly UniqueValue[], hint?: string): ConfigErrors {
+function* validateUnique(values: readonly UniqueValue[], hint?: Hint): ConfigErrors {
   const owners = new Map<UniqueValue['value'], string>();
   for (const { owner, path, at, value, label } of values) {
     if (value === undefined) continue;
@@ -170,7 +171,10 @@ function* validateAddresses(spec: LabSpec): ConfigErrors {
   } else if (Object.values(guests).some(({ address }) => address === undefined)) {
     const message =
       'not enough free addresses, because some are still assigned to guests that were removed from lab.yaml';
-    const hint = 'to delete the old guests first, temporarily remove the new ones from lab.yaml and run: lab up';
+    const hint = advise(
+      'to delete the old guests first, temporarily remove the new ones from lab.yaml and run: ',
+      labUp,
+    );
     yield { path: [...networkPath, 'subnet'], message, hint };
   }
 }

@@ -1,5 +1,6 @@
 import { isAlias, isMap, isScalar, isSeq, type ParsedNode, type Scalar, type YAMLMap } from 'yaml';
 import { quoteForMessage } from './message-format.ts';
+import type { Hint } from '../model/hint.ts';
 
 /*
  * Resolves the aliases and merge keys of a YAML document, keeping each value's source. The library's own conversion
@@ -23,7 +24,7 @@ export interface YamlValue {
 export interface YamlProblem {
   readonly offset: number;
   readonly message: string;
-  readonly hint?: string;
+  readonly hint?: Hint;
 }
 
 /** Limits what aliases may add to a document (“billion laughs”), in characters. Each value counts `valueSize` more. */

@@ -16,6 +16,7 @@ import {
 import type { ClusterView } from './clusters/view.ts';
 import { getDrivers } from './index.ts';
 import { applyClusterMembership, isClusterManaged } from './manual-cluster.ts';
+import { labCommand } from '../model/hint.ts';
 
 /* Every command that judges a cluster's health gets its list of problems from here. */
 
@@ -74,7 +75,7 @@ export async function readClusterProblemsOrFailure(
   const problems = await catchLabError(() => readClusterProblems(lab, readers, options));
   if (!(problems instanceof LabError)) return problems;
   const message = `cannot tell whether the cluster is healthy: ${getFirstLine(problems.message)}`;
-  const fix = { message: 'find the cause', command: 'lab doctor' };
+  const fix = { message: 'find the cause', command: labCommand('doctor') };
   return [{ name: 'unreadable', area: 'membership', severity: 'pending', message, fix }];
 }
 

@@ -24,6 +24,7 @@ import { debianDriver } from './systems/debian/index.ts';
 import { redHat5Driver } from './systems/red-hat-5/index.ts';
 import { addOciImageSupport } from './systems/oci.ts';
 import type { RequiredProgram, SystemDriver } from './systems/system-driver.ts';
+import { advise, chainCommands, labCommand } from '../model/hint.ts';
 
 /*
  * The driver registry, keyed by the names used in lab.yaml. To add a driver, create its folder and add a line here
@@ -44,7 +45,10 @@ export const findDefaultToolstackDriver = (hypervisor = ''): HypervisorDriver | 
   Object.values(hypervisorDrivers[hypervisor] ?? {})[0];
 
 /** The hint shown when containers do not support a feature. */
-export const switchToVmsHint = 'to switch to VMs, run: lab destroy && lab up --hypervisor kvm';
+export const switchToVmsHint = advise(
+  'to switch to VMs, run: ',
+  chainCommands(labCommand('destroy'), labCommand('up', '--hypervisor', 'kvm')),
+);
 
 /**
  * Drivers by `fencing.device`, then by supported toolstack. Xen uses different daemons, because fence_virtd sees

@@ -1,6 +1,7 @@
 import type { Task } from '../model/step.ts';
 import { requireCondition } from '../steps/task.ts';
 import { getDebianPackageName, type PackageSpec } from '../steps/package-names.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /**
  * Requires RPM packages to be installed. On these legacy systems, lab only prints the install command.
@@ -20,7 +21,7 @@ export function requireRpmPackages(title: string, names: readonly PackageSpec[])
     if (missing === '') return undefined;
     return {
       message: `missing packages on ${host.name}: ${missing}`,
-      hint: `to install them, run this on the host: yum install ${missing}`,
+      hint: advise('to install them, run this on the host: ', verbatim(`yum install ${missing}`)),
     };
   });
 }

@@ -7,6 +7,7 @@ import type { Journal } from './journal.ts';
 import type { FutureHostSimulator } from './plan.ts';
 import type { EvidenceStore } from './readers.ts';
 import type { StallOptions } from './stalls.ts';
+import type { Hint } from '../model/hint.ts';
 
 /** The inputs to a run or a dry run. */
 export interface EngineOptions {
@@ -38,7 +39,7 @@ export interface EngineOptions {
   /** Adds the root cause to a failed verification's evidence, if it can be determined. */
   readonly explain?: (verification: Step<Verification>, evidence: Evidence) => Promise<Evidence>;
   /** Returns an additional hint for a failed step, if the cause may lie outside it. */
-  readonly explainFailure?: (step: Step) => Promise<string | undefined>;
+  readonly explainFailure?: (step: Step) => Promise<Hint | undefined>;
   /** Asks whether to overwrite manually edited files, before the first event is emitted. Default: no. */
   readonly approveOverwrite?: (edited: readonly FileChange[]) => Promise<boolean>;
   /** Asks the user to approve the plan's destructive changes, and throws if they decline. Omit if preapproved. */

@@ -34,6 +34,7 @@ import {
   pollUntilUpToDate,
   type WaitContext,
 } from './waits.ts';
+import { advise, labCommand, labUp, joinOptionalHints, type Hint } from '../model/hint.ts';
 
 /** How long to allow for logging in again and stopping a command whose connection was lost. */
 const stopTimeoutMs = 90_000;
@@ -136,12 +137,16 @@ async function applyChanges(execution: Execution, changes: readonly BasicChange[
   for (const change of findRepeats(execution, changes)) {
     const command = `\`${truncateCommand(describeChange(change))}\``;
     if (isUserCommand(change))
-      throw new LabError(`${command} must run again, but lab runs your commands only once per run`, 'run: lab up');
+      throw new LabError(
+        `${command} must run again, but lab runs your commands only once per run`,
+        advise('run: ', labUp),
+      );
     if (reason !== undefined || change.is === 'command')
       run.notify?.(`${step.title}: running ${command} again: ${reason ?? 'its effect is missing'}`);
   }
   execution.latest = changes;
-  const isNewNotice = (notice?: string) => notice && !applied.some((old) => 'notice' in old && old.notice === notice);
+  const isNewNotice = (notice?: Hint) =>
+    notice && !applied.some((old) => 'notice' in old && String(old.notice) === String(notice));
   applied.push(...changes.filter((change) => change.is === 'command' && isNewNotice(change.notice)));
   const timeoutScale = await run.timeoutScale();
   for (const change of changes) {
@@ -214,9 +219,9 @@ async function investigateFailure(
 async function attachDiagnostics({ signal, readContext }: RunState, step: Step<Task>, error: unknown): Promise<void> {
   if (signal?.aborted || !(error instanceof LabError) || 'detail' in error || error instanceof UnreachableError) return;
   const readers = createStepReaders(step, readContext);
-  const hints = [error.hint, error instanceof CommandFailedError && (await readWaitHint(step.waitPolicy, readers))];
+  const waitHint = error instanceof CommandFailedError ? await readWaitHint(step.waitPolicy, readers) : undefined;
   const detail = await collectStepDiagnostics(step.waitPolicy, readers);
-  Object.assign(error, { hint: hints.filter(Boolean).join('\n') || undefined, detail });
+  Object.assign(error.setHint(joinOptionalHints([error.advice, waitHint], '\n')), { detail });
 }
 
 /** Removes a failed step's partial work. A cleanup failure is appended to the message of `error`. */
@@ -280,7 +285,10 @@ async function assertApproved({ run, step, approved }: Execution, changes: reado
 export function createManualEditError({ file, backup }: ManuallyEditedFile): LabError {
   return new LabError(
     `${file} has been modified since lab last wrote it`,
-    'to keep your changes, move them to lab.yaml; ' +
-      `to overwrite the file and keep a backup at ${backup}, run: lab up --yes`,
+    advise(
+      'to keep your changes, move them to lab.yaml; ',
+      `to overwrite the file and keep a backup at ${backup}, run: `,
+      labCommand('up', '--yes'),
+    ),
   );
 }

@@ -11,6 +11,7 @@ import {
   createStepReaders,
   type ReadContext,
 } from './readers.ts';
+import type { Hint } from '../model/hint.ts';
 
 /** The result of checking a step against the current state of the hosts. */
 export type StepAssessment = { readonly changes: readonly BasicChange[] } &
@@ -19,7 +20,7 @@ export type StepAssessment = { readonly changes: readonly BasicChange[] } &
     | { readonly is: 'met' }
     | { readonly is: 'change' }
     // The step cannot be evaluated until `waitsFor` is ready. `changes` lists those that are already known.
-    | { readonly is: 'pending'; readonly waitsFor: string; readonly message: string; readonly hint?: string }
+    | { readonly is: 'pending'; readonly waitsFor: string; readonly message: string; readonly hint?: Hint }
     | { readonly is: 'failed'; readonly error: unknown }
   );
 
@@ -115,7 +116,7 @@ export async function assessStep(step: Step, readContext: ReadContext): Promise<
       is: 'pending',
       waitsFor: error.waitsFor,
       message: error.message,
-      hint: error.hint,
+      hint: error.advice,
       changes: expectedChanges,
     };
   }

@@ -19,6 +19,7 @@ import { createHostReadinessGate, mapHostsToProviderSteps } from './readers.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { type RunState, createManualEditError, type StepResult, executeStep } from './execute-step.ts';
 import { createDependencyRerunner } from './rerun.ts';
+import { joinOptionalHints } from '../model/hint.ts';
 
 /**
  * The concurrency limit. With LAB_INTERRUPT=MODE:N (see apply.ts), steps run sequentially instead, so that N always
@@ -210,12 +211,13 @@ async function toStepFailure({ explainFailure, signal }: EngineOptions, step: St
     : await explainFailure?.(step).catch(
         (reason: unknown) => `could not diagnose the failure: ${getErrorMessage(reason)}`,
       );
-  return hint === undefined ? failure : { ...failure, hint: [failure.hint, hint].filter(Boolean).join('\n') };
+  return { ...failure, hint: joinOptionalHints([failure.hint, hint], '\n') };
 }
 
 function toFailure(error: unknown): Failure {
   if (!(error instanceof Error)) return { name: 'Error', message: String(error) };
-  const { hint, detail } = error as { hint?: string; detail?: readonly string[] };
+  const { detail } = error as { detail?: readonly string[] };
+  const hint = error instanceof LabError ? error.advice : undefined;
   // Anything other than a LabError is a bug, so include the stack trace.
   const stackLines = error instanceof LabError ? undefined : error.stack?.split('\n').slice(1, 6);
   const permanent =

@@ -7,6 +7,7 @@ import { type StepAssessment, assessStep } from './plan.ts';
 import { createStepReaders, type ReadContext } from './readers.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { createStallDetector } from './stalls.ts';
+import { advise, labUp, type Hint, joinOptionalHints } from '../model/hint.ts';
 
 /**
  * How long a domain may be off while fence_virtd destroys and recreates it. After that, it is assumed to be staying
@@ -143,7 +144,7 @@ async function detectStoppedSandbox(run: WaitContext, hostOrStepId: string): Pro
   if (!provider.waitPolicy?.mustKeepRunning || !needsChanges(assessment)) return undefined;
   return new LabError(
     `${host} is unreachable: its sandbox is no longer running`,
-    'to restart the sandbox, run: lab up',
+    advise('to restart the sandbox, run: ', labUp),
   );
 }
 
@@ -195,7 +196,7 @@ export async function collectStepDiagnostics(
 export async function readWaitHint(
   waitPolicy: WaitPolicy | undefined,
   readers: HostReaders,
-): Promise<string | undefined> {
+): Promise<Hint | undefined> {
   const workaround = await waitPolicy?.findWorkaround?.(readers).catch(() => undefined);
-  return [waitPolicy?.hint, workaround].filter(Boolean).join('; ') || undefined;
+  return joinOptionalHints([waitPolicy?.hint, workaround], '; ');
 }

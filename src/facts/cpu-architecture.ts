@@ -1,4 +1,5 @@
 import type { HostReader } from '../model/host.ts';
+import { advise, labCommand, type Hint } from '../model/hint.ts';
 
 /** The only architecture that supports VMs, as reported by `uname -m`. */
 export const x86Architecture = 'x86_64';
@@ -11,7 +12,7 @@ export const readCpuArchitecture = async (host: HostReader): Promise<string> =>
 /** Describes a lab whose guests are VMs. */
 export interface VmLab {
   /** The command that creates the lab with containers instead. Undefined if they cannot run it. */
-  readonly containerCommand: string | undefined;
+  readonly containerCommand: Hint | undefined;
 }
 
 /**
@@ -19,7 +20,7 @@ export interface VmLab {
  * @param vms - undefined if the guests are containers
  */
 export function findArchitectureProblem(architecture: string, vms: VmLab | undefined) {
-  const remoteHint = 'to use another machine, run: lab up --host ssh://HOST';
+  const remoteHint = advise('to use another machine, run: ', labCommand('up', '--host', 'ssh://HOST'));
   if (!containerArchitectures.includes(architecture))
     return {
       message: `the CPU architecture is ${architecture}, but guests require ${containerArchitectures.join(' or ')}`,
@@ -28,6 +29,8 @@ export function findArchitectureProblem(architecture: string, vms: VmLab | undef
   if (architecture === x86Architecture || vms === undefined) return undefined;
   return {
     message: `the CPU architecture is ${architecture}, but VMs require ${x86Architecture}`,
-    hint: vms.containerCommand ? `to use containers instead, run: ${vms.containerCommand}\n${remoteHint}` : remoteHint,
+    hint: vms.containerCommand
+      ? advise('to use containers instead, run: ', vms.containerCommand, '\n', remoteHint)
+      : remoteHint,
   };
 }

@@ -1,6 +1,7 @@
 import { RefusedError } from '../model/errors.ts';
 import type { FileReader, HostReader } from '../model/host.ts';
 import { readFileBytes } from './file-bytes.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /**
  * Reads the byte offset of the root filesystem in a raw image: 0 for an unpartitioned image, else the root logical
@@ -19,7 +20,7 @@ export async function readRootFilesystemOffset(host: HostReader, image: string):
   const message = 'no root filesystem found in the image, its partitions or its logical volumes';
   throw new RefusedError(
     `${image}: ${message}`,
-    `to list the image's partitions, run this on the host: sfdisk -d ${image}`,
+    advise("to list the image's partitions, run this on the host: ", verbatim(`sfdisk -d ${image}`)),
   );
 }
 

@@ -3,6 +3,7 @@ import { getHostPaths } from '../config/paths.ts';
 import { decodeText } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 /**
  * Returns the path of the file that holds the snapshot name while `lab snapshot restore` overwrites the disks.
@@ -20,6 +21,6 @@ export async function assertNoUnfinishedRestore(host: HostReader, lab: Lab): Pro
   if (name === undefined) return;
   throw new RefusedError(
     `the disks were only partially restored from snapshot ${name}`,
-    `to complete the restore, run: lab snapshot restore ${name}`,
+    advise('to complete the restore, run: ', labCommand('snapshot', 'restore', name)),
   );
 }

@@ -3,6 +3,7 @@ import { getHostPaths } from '../config/paths.ts';
 import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
+import { advise, labUp } from '../model/hint.ts';
 
 /**
  * Returns the path of the file that holds the snapshot name from before `lab snapshot save` pauses the guests until
@@ -22,5 +23,5 @@ export const describeUnfinishedSave = (name: string): string =>
 export async function assertNoUnfinishedSave(host: HostReader, lab: Lab): Promise<void> {
   const name = await readUnfinishedSave(host, lab);
   if (name !== undefined)
-    throw new NotReadyError('snapshot.resume', describeUnfinishedSave(name), 'to resume them, run: lab up');
+    throw new NotReadyError('snapshot.resume', describeUnfinishedSave(name), advise('to resume them, run: ', labUp));
 }

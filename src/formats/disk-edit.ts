@@ -14,10 +14,11 @@ import {
   parseXenDisk,
 } from './disk-spec.ts';
 import { getChildElements, findElement, parseXml } from './xml.ts';
+import type { Hint } from '../model/hint.ts';
 
 /* `lab rewrite --disk` updates the disk with the same device name, or adds one. Unspecified settings are kept. */
 
-const invalidDisk = (message: string, hint?: string) => invalidInput('--disk', message, hint);
+const invalidDisk = (message: string, hint?: Hint) => invalidInput('--disk', message, hint);
 
 /**
  * Determines a disk's format.

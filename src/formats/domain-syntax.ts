@@ -1,3 +1,5 @@
+import type { Hint } from '../model/hint.ts';
+
 /*
  * Splits a Xen domain config file into statements. xl has its own grammar (xl.cfg(5), and libxlu_cfg_y.y in Xen),
  * while xm executes the file as Python 2. Every statement that xl accepts is an assignment of a literal. Anything
@@ -38,7 +40,7 @@ export interface DomainLine {
 export interface DomainSyntaxProblem {
   readonly start: number;
   readonly message: string;
-  readonly hint: string;
+  readonly hint: Hint;
 }
 
 const quoted = (quote: string) => String.raw`${quote}[^${quote}\\\n]*(?:\\(?:\r\n|[^])[^${quote}\\\n]*)*`;

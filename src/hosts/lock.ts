@@ -11,6 +11,7 @@ import sendHeartbeatsScript from './send-heartbeats.sh';
 import { createSshError } from './ssh-error.ts';
 import lockScript from './lock.sh';
 import { getWorkLockPath } from './work-lock.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /** How long to wait for a command that a killed run left running. */
 const leftoverTimeoutSeconds = 900;
@@ -101,7 +102,10 @@ export async function acquireHostLock(
     const currentOwner = stdout.replace(/^(silent|alive)$/gm, '').trim() || 'owner unknown';
     if (exitCode === 44) throw createLockHeldError(parseLockOwner(currentOwner).who);
     if (exitCode === 45)
-      throw new LockHeldError(leftover, `to find the command, run: ps axfww | grep -A 8 ${getWorkLockPath(path)}`);
+      throw new LockHeldError(
+        leftover,
+        advise('to find the command, run: ', verbatim(`ps axfww | grep -A 8 ${getWorkLockPath(path)}`)),
+      );
     if (result.isTerminated) throw new UnreachableError(host, `no response for ${replyTimeoutSeconds} s`);
     // The script exits with 1 if it cannot open the lock file. All other codes come from ssh.
     if (exitCode !== 1) throw createSshError(host, stderr, exitCode);

@@ -7,6 +7,7 @@ import {
 } from '../model/errors.ts';
 import { quoteShellWord } from '../model/quote.ts';
 import { legacyServerSettings } from '../util/legacy-ssh.ts';
+import { type Hint, advise, verbatim } from '../model/hint.ts';
 
 /** ssh's error messages for legacy servers, each with the ~/.ssh/config lines that fix it. */
 const legacyServerFixes: readonly (readonly [RegExp, ...string[]])[] = [
@@ -36,14 +37,17 @@ export function createSshError(host: string, stderr: string, exitCode: number | 
     return new HostKeyMismatchError(
       `the SSH host key for ${host} has changed${fingerprint ? ` to ${fingerprint}` : ''}; ` +
         `refusing to connect${knownHosts ? ` (the old key is in ${knownHosts})` : ''}`,
-      `someone may be intercepting the connection; if the key changed because you reinstalled ${host}, run: ` +
-        `ssh-keygen -R ${quoteShellWord(name)}${login ? `; then, to accept the new key, run: ssh ${login}` : ''}`,
+      advise(
+        `someone may be intercepting the connection; if the key changed because you reinstalled ${host}, run: `,
+        verbatim(`ssh-keygen -R ${quoteShellWord(name)}`),
+        login ? advise('; then, to accept the new key, run: ', verbatim(`ssh ${login}`)) : '',
+      ),
     );
   }
-  const unreachable = (why: string, hint: string) => new UnreachableError(host, why, login ? hint : undefined);
+  const unreachable = (why: string, hint: Hint) => new UnreachableError(host, why, login ? hint : undefined);
   const unknownName = /No \S+ host key is known for (\S+) and you have requested strict checking/.exec(stderr)?.[1];
   if (unknownName !== undefined) {
-    const hint = `to verify and accept the host key, run: ssh ${login}`;
+    const hint = advise('to verify and accept the host key, run: ', verbatim(`ssh ${login}`));
     return unreachable(`the SSH host key for ${unknownName} is not in known_hosts`, hint);
   }
   for (const [pattern, ...settings] of legacyServerFixes) {
@@ -62,7 +66,15 @@ export function createSshError(host: string, stderr: string, exitCode: number | 
   // ssh itself exits with 255. Any other code means that the host closed the session, as cloud images do for root.
   const hint =
     exitCode === 255
-      ? `to test the connection, run: ssh ${login} true; if ssh prompts for input, run lab in an interactive terminal`
-      : `to test the login, run: ssh ${login}; if root login is disabled, run lab with sudo on the host itself`;
+      ? advise(
+          'to test the connection, run: ',
+          verbatim(`ssh ${login} true`),
+          '; if ssh prompts for input, run lab in an interactive terminal',
+        )
+      : advise(
+          'to test the login, run: ',
+          verbatim(`ssh ${login}`),
+          '; if root login is disabled, run lab with sudo on the host itself',
+        );
   return unreachable(message, hint);
 }

@@ -5,6 +5,7 @@ import type { HostPool, Lock } from '../model/host.ts';
 import { LabCreatorFile } from './creator-file.ts';
 import type { Place, UnreachableHosts } from './place.ts';
 import { type ResolvedSession, toQuietSession } from './session.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 /** A lab resolved against the current state of its hosts, with open connections to them (open.ts). */
 export interface LabContext {
@@ -88,6 +89,6 @@ export const toQuietContext = (context: LabContext): LabContext => ({
  */
 export function assertRealGuests({ place }: LabContext, command: string, limitation: string): void {
   if (place.capabilities.hasRealGuests) return;
-  const hint = 'to create a lab with real guests, run: lab up --host sandbox';
+  const hint = advise('to create a lab with real guests, run: ', labCommand('up', '--host', 'sandbox'));
   throw invalidInput(command, `a simulated host ${limitation}`, hint);
 }

@@ -13,6 +13,7 @@ import { parseHostLocation, formatLabLocation, formatHostLocation } from './host
 import { clusterNameSchema } from '../config/schema/values.ts';
 import { adaptCookbookToHost } from './cookbook.ts';
 import { getLabStateDirectory } from './user-directories.ts';
+import { advise, otherLabCommand, verbatim } from '../model/hint.ts';
 
 /** Options that select a lab. The first four default to LAB_FILE, LAB_NAME, LAB_HOST and LAB_HYPERVISOR. */
 export interface LabSelectionOptions {
@@ -92,7 +93,7 @@ export function findLab(selection: LabSelector, entries = readLabRegistry(select
   const names = [...new Set(filterByHost(selection, entries).map(({ name }) => name))].join(', ') || 'none';
   const available = `available labs${selection.host === undefined ? '' : ` on ${selection.host}`}: ${names}`;
   const message = `unknown lab "${selection.name}"; ${available}`;
-  const hint = 'to list all labs, run: lab list';
+  const hint = advise('to list all labs, run: ', otherLabCommand('list'));
   throw invalidInput(getNameSource(selection), message, hint);
 }
 
@@ -305,7 +306,11 @@ export function findNearestLabFile(): string | undefined {
   // Reject near misses such as lab.yml. Ignoring the file would silently build a different lab.
   const similar = readdirSync('.').find((name) => /^\.?lab\.ya?ml(\.txt)?$/i.test(name));
   if (similar !== undefined)
-    throw invalidInput(similar, `the file must be named ${labFileName}`, `run: mv ${similar} ${labFileName}`);
+    throw invalidInput(
+      similar,
+      `the file must be named ${labFileName}`,
+      advise('run: ', verbatim(`mv ${similar} ${labFileName}`)),
+    );
   for (let directory = process.cwd(); directory !== '/';) {
     directory = dirname(directory);
     const path = relative('', join(directory, labFileName));

@@ -12,8 +12,9 @@ import {
   UnreachableError,
   UnsuitableMachineError,
 } from '../model/errors.ts';
-import { formatSudoRerunCommand, emitNotice, appendLabSelectionFlags } from './session.ts';
+import { getSudoRerunCommand, emitNotice } from './session.ts';
 import type { LabContext } from './context.ts';
+import { advise, labUp, otherLabCommand, joinHints } from '../model/hint.ts';
 
 type LookupContext = Pick<LabContext, 'session' | 'lab' | 'hosts' | 'place'>;
 
@@ -34,14 +35,16 @@ export async function createLabNotFoundError(
     ...(userLabs.length > 0 ? ['existing labs (select one with --name NAME):', ...userLabs.map(formatLab)] : []),
     ...others
       .filter(({ name, owner }) => name === lab.name || owner === 'root')
-      .map((other) => other.formatAccessHint(other.name === lab.name ? formatSudoRerunCommand() : undefined)),
-    ...(labs.some(({ simulated }) => simulated) ? ['to see the simulated lab, run: lab status --cookbook'] : []),
-    ...(suggestUp ? [`to create ${lab.name}, run: ${appendLabSelectionFlags('lab up', session)}`] : []),
+      .map((other) => other.formatAccessHint(other.name === lab.name ? getSudoRerunCommand() : undefined)),
+    ...(labs.some(({ simulated }) => simulated)
+      ? [advise('to see the simulated lab, run: ', otherLabCommand('status', '--cookbook'))]
+      : []),
+    ...(suggestUp ? [advise(`to create ${lab.name}, run: `, labUp)] : []),
   ];
   return new LabNotFoundError(
     lab.name,
     `no lab named ${lab.name} found on ${formatLabLocation(lab)}`,
-    hint.join('\n  '),
+    joinHints(hint, '\n  '),
   );
 }
 
@@ -83,7 +86,7 @@ export async function isLabMissing(context: LookupContext): Promise<boolean> {
  */
 export async function notifyIfNeverProvisioned(context: LookupContext): Promise<void> {
   if (readLabRegistry(context.session.env).length > 0 && (await context.place.isUnprovisioned()))
-    emitNotice(context.session, (await createLabNotFoundError(context, false)).explain(String));
+    emitNotice(context.session, (await createLabNotFoundError(context, false)).explain());
 }
 
 /** @throws LabError if the lab does not exist */
@@ -98,8 +101,7 @@ export async function assertLabExists(context: LookupContext): Promise<void> {
  */
 export async function notifyIfLabAbsent(context: LookupContext): Promise<boolean> {
   if (!(await context.place.isAbsent())) return false;
-  if (context.session.onEvent)
-    emitNotice(context.session, (await createLabNotFoundError(context, false)).explain(String));
+  if (context.session.onEvent) emitNotice(context.session, (await createLabNotFoundError(context, false)).explain());
   return true;
 }
 

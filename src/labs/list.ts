@@ -8,6 +8,7 @@ import {
 } from './registry.ts';
 import { emitNotice, type Session } from './session.ts';
 import type { PlaceEntry } from './place.ts';
+import { Advice, type Hint } from '../model/hint.ts';
 
 /** A row of `lab list`. Its keys are public through `lab list --json` and must not be renamed. */
 export interface ListedLab {
@@ -45,7 +46,7 @@ export interface InaccessibleLab {
    * Says how to use the lab.
    * @param sudoCommand - the command to suggest if it belongs to root
    */
-  readonly formatAccessHint: (sudoCommand?: string) => string;
+  readonly formatAccessHint: (sudoCommand?: Advice) => Hint;
 }
 
 /** `lab list` must finish within 3 s, including Node's startup time. */
@@ -58,13 +59,12 @@ const responseTimeoutMs = 2200;
  */
 export async function listLabs(session: Session, servers: readonly MachineRegistryEntry[] = []): Promise<LabListing> {
   const deadline = AbortSignal.timeout(responseTimeoutMs);
-  const list = async ({ load }: PlaceEntry) =>
-    (await (await load()).provider.listLabs?.(session, deadline, servers)) ?? [];
+  const list = async ({ load }: PlaceEntry) => (await (await load()).listLabs?.(session, deadline, servers)) ?? [];
   const listings = (await Promise.all(session.places.map(list))).flat();
   const found = listings.flatMap(({ labs }) => labs);
   const unusable = readUnusableLabEntries(session.env);
   for (const { error } of [...unusable, ...readUnusableMachineEntries(session.env)])
-    emitNotice(session, error.explain(String));
+    emitNotice(session, error.explain());
   const unread = unusable
     .map(({ name, where }): ListedLab => ({ name, state: 'unknown', host: formatListedHost(where) }))
     .filter((row) => !found.some(({ name, host }) => name === row.name && host === row.host));

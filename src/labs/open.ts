@@ -112,7 +112,7 @@ async function discoverPlace(lab: Lab, session: ResolvedSession, entry: LabRegis
   const where = parseHostLocation(lab.firstHost.at, source);
   const kind = where.is === 'directory' ? where.scheme : where.is;
   for (const { load } of session.places.filter(({ locations }) => locations.includes(kind))) {
-    const { provider } = await load();
+    const provider = await load();
     const discovery = await provider.discover(lab, session, entry);
     if (discovery) return { provider, discovery };
   }

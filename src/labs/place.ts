@@ -10,6 +10,7 @@ import type { ApprovalOptions, LabContext, OpenContextOptions } from './context.
 import type { LabListing } from './list.ts';
 import type { LabRegistryEntry, MachineRegistryEntry } from './registry.ts';
 import type { HostAccessOptions, ResolvedSession, Session } from './session.ts';
+import { Advice, type Hint } from '../model/hint.ts';
 
 /*
  * A place is where a lab's hosts come from. It owns everything that differs between the user's own hosts, the sandbox
@@ -21,7 +22,7 @@ import type { HostAccessOptions, ResolvedSession, Session } from './session.ts';
 export interface PlaceEntry {
   /** The kinds of `HostLocation` that the place may serve or, for a directory, its scheme. */
   readonly locations: readonly string[];
-  readonly load: () => Promise<{ readonly provider: PlaceProvider }>;
+  readonly load: () => Promise<PlaceProvider>;
 }
 
 export interface PlaceProvider {
@@ -125,9 +126,9 @@ export interface Place extends LabConnections {
   /** Lists the hosts that are known to be off. An unreachable host may still be running. */
   readStoppedHosts(): Promise<readonly HostName[]>;
   /** Reads why each stopped host has exited. Any lines after the first are a hint. */
-  readExitReasons(): Promise<ReadonlyMap<HostName, string>>;
+  readExitReasons(): Promise<ReadonlyMap<HostName, Hint>>;
   /** Says how to reach another user's lab of the same name, if there is one. */
-  findOtherOwnerHint(): Promise<string | undefined>;
+  findOtherOwnerHint(): Promise<Hint | undefined>;
   /** Reads the place's own logs for a report, by filename. */
   readLogs(): Promise<ReadonlyMap<string, string>>;
   /** Returns the error to report in place of `error`. */
@@ -152,7 +153,7 @@ export interface Place extends LabConnections {
 
 export interface RemovalOptions extends ApprovalOptions {
   /** The command that the user ran. */
-  readonly command: string;
+  readonly command: Advice;
   /** The heading for the list of what will be deleted. */
   readonly destructionHeading: string;
 }

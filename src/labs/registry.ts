@@ -8,9 +8,10 @@ import type { Lab } from '../config/lab.ts';
 import { assertFormatSupported, migrateLabEntry, NewerFormatError, STORED_FORMAT } from '../config/stored-format.ts';
 import { type LabError, RefusedError } from '../model/errors.ts';
 import { createDirectory } from '../util/create-directory.ts';
-import { quoteShellWord } from '../model/quote.ts';
 import { formatLabLocation, parseHostLocation } from './host-location.ts';
 import { getLabStateDirectory } from './user-directories.ts';
+import { Advice, otherLabCommand, type Hint, advise, chainCommands } from '../model/hint.ts';
+import { quoteArgv } from '../model/quote.ts';
 
 /*
  * The lab registry: local records of where to look for labs and images. It is never authoritative about whether a
@@ -133,8 +134,8 @@ export function listApprovalAndSshPaths(journal: string): readonly string[] {
 export const getFirstHostLocation = (where: string): string => where.replace(/, .*/, '');
 
 /** Returns a command line that destroys a registered lab from any directory. */
-export const formatDestroyCommand = ({ name, where }: LabRegistryEntry): string =>
-  `lab destroy --name ${name} --host ${getFirstHostLocation(where)}`;
+export const formatDestroyCommand = ({ name, where }: LabRegistryEntry): Advice =>
+  otherLabCommand('destroy', '--name', name, '--host', getFirstHostLocation(where));
 
 /** Lab names cannot contain a dot, so this directory cannot collide with a lab's. */
 const machinesDirectory = (env: Environment) => getLabStateDirectory('known.machines', env);
@@ -156,8 +157,9 @@ function readLabEntries(env: Environment): readonly (LabRegistryEntry | Unusable
   return names.flatMap((name) =>
     listEntryPaths(getLabStateDirectory(name, env)).flatMap<LabRegistryEntry | UnusableLabEntry>((path) => {
       const where = unescape(basename(path, '.json'));
-      const up = `lab up --name ${name} --host ${quoteShellWord(getFirstHostLocation(where))}`;
-      const hint = `to register the lab again, run this in its project: rm ${quoteShellWord(path)} && ${up}`;
+      const up = otherLabCommand('up', '--name', name, '--host', getFirstHostLocation(where));
+      const commands = chainCommands(quoteArgv(['rm', path]), up);
+      const hint = advise('to register the lab again, run this in its project: ', commands);
       const entry = readEntry(path, hint, (data) => labEntrySchema.parse(migrateLabEntry(data, data.format)));
       return entry && 'error' in entry ? { ...entry, name, where } : (entry ?? []);
     }),
@@ -206,7 +208,7 @@ const listEntryPaths = (directory: string): readonly string[] =>
  */
 function readEntry<T>(
   path: string,
-  hint: string,
+  hint: Hint,
   parse: (data: z.infer<typeof versionedSchema>) => T,
 ): T | UnusableEntry | undefined {
   let text = '';

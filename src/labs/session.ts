@@ -1,4 +1,3 @@
-import { quoteShellWord, quoteArgv } from '../model/quote.ts';
 import type { LabSelector, SelectedLab } from './find-lab.ts';
 import { InterruptedError } from '../model/errors.ts';
 import type { DryRunFacts, EngineEvent, Progress } from '../model/event.ts';
@@ -6,6 +5,7 @@ import { getCookbookHost } from './cookbook.ts';
 import type { CommandObserver } from '../hosts/shell-host.ts';
 import type { SshPromptHandler } from '../hosts/ssh.ts';
 import type { PlaceEntry } from './place.ts';
+import { Advice, type Hint, type SelectionOptions, rootLabCommand, formatHint } from '../model/hint.ts';
 
 /** A yes/no confirmation request. It is raised before the change in question is made. */
 export interface Question {
@@ -25,13 +25,13 @@ export interface Question {
   /** The command or file that triggered the question. */
   readonly cause: string;
   /** The CLI option or command that grants approval without prompting. */
-  readonly approveWith: string;
+  readonly approveWith: Hint;
 }
 
 /** An informational message for the user. It may suggest a command to run. */
 export interface NoticeEvent {
   readonly event: 'notice';
-  readonly message: string;
+  readonly message: Hint;
 }
 
 /** A resource operation failed during a wait. The message comes from the cluster. */
@@ -43,10 +43,8 @@ export interface ResourceFailedEvent {
 /** Marks the start of a run. It is followed by the engine's events and finally by `run-ended`. */
 export interface RunStartedEvent {
   readonly event: 'run-began';
-  /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
-  readonly resume: string;
-  /** The options that select this lab, each preceded by a space: ` --file x.yaml`. */
-  readonly options: string;
+  /** The command that resumes the run after a failure. */
+  readonly resume: Advice;
   /** Set for a dry run. */
   readonly dryRun?: DryRunFacts;
   /** Whether to report only steps that change something. Used for repairs and follow-up runs. */
@@ -112,7 +110,7 @@ export function emitSessionEvent(session: Session, event: SessionEvent): void {
   void session.onEvent?.(event);
 }
 
-export function emitNotice(session: Session, message: string): void {
+export function emitNotice(session: Session, message: Hint): void {
   emitSessionEvent(session, { event: 'notice', message });
 }
 
@@ -139,25 +137,15 @@ export function assertNotInterrupted({ signal }: Pick<Session, 'signal'>): void 
 export const toCliArgs = (values: Readonly<Record<string, string | number | undefined>>): readonly string[] =>
   Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
 
-/** Appends the options that select the session's lab to a command line. */
-export function appendLabSelectionFlags(
-  command: string,
-  { file, name, host, hypervisor, hosts, cookbook }: LabSelector,
-): string {
-  const options = cookbook
-    ? ['--cookbook', ...toCliArgs(host === getCookbookHost() ? {} : { host })]
-    : toCliArgs({ file, name, host, hypervisor, hosts });
-  return [command, ...options.map(quoteShellWord)].join(' ');
+/** Returns the options with which a suggested command selects the same lab. */
+export function getSelectionOptions({ file, name, host, hypervisor, hosts, cookbook }: LabSelector): SelectionOptions {
+  if (cookbook) return { cookbook, host: host === getCookbookHost() ? undefined : host };
+  return { file, name, host, hypervisor, hosts };
 }
 
-/** Adds those options to each lab command in a hint, unless it specifies a host, as in `lab up --host sandbox`. */
-export const addLabSelectionFlags = (hint: string, session: LabSelector): string =>
-  hint.replace(/\blab (up|down|sandbox down|ssh|fence-test)\b(?! --host)/g, (call) =>
-    appendLabSelectionFlags(call, session),
-  );
+/** Returns the current command line as a command to run with sudo. */
+export const getSudoRerunCommand = (): Advice => rootLabCommand(...process.argv.slice(2));
 
-/**
- * Formats the current lab command line with sudo, for use in hints. src/cli/localize-commands.ts rewrites
- * `sudo lab` to match how the user invokes lab.
- */
-export const formatSudoRerunCommand = () => quoteArgv(['sudo', 'lab', ...process.argv.slice(2)]);
+/** Formats a hint for text that is stored or reported, with a plain `lab` and the session's selection. */
+export const formatSessionHint = (session: LabSelector, hint: Hint): string =>
+  formatHint(hint, { selection: getSelectionOptions(session) });

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Argv, Host, HostName, LargeContent, CommandResult } from './host.ts';
 import { describeCommand } from './sh.ts';
+import { type Hint, formatHint } from './hint.ts';
 
 /** A change to a host, represented as data. `--dry-run` prints the same objects that `lab up` executes. */
 export type Change = BasicChange | NewFileChange;
@@ -74,7 +75,7 @@ interface MayBeGenerated {
 
 interface WithNotice {
   /** A message to repeat at the end of the run, because the change may surprise the user. */
-  readonly notice?: string;
+  readonly notice?: Hint;
 }
 
 /** Writes a file atomically. The plan shows a diff, or only a digest if the file is secret. */
@@ -124,7 +125,7 @@ export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, M
   /** What the command destroys. Setting this makes the command require approval. */
   readonly destroys?: string;
   /** Extracts the cause of a failure from the command's output. */
-  readonly explain?: (result: CommandResult) => string | undefined;
+  readonly explain?: (result: CommandResult) => Hint | undefined;
   /** Returns a handler that turns lines of output into progress reports. */
   readonly progress?: (reportProgress: (text: string) => void) => (line: string) => void;
   /** Default: 10 minutes, or less for starting a systemd unit (engine/apply.ts). */
@@ -181,7 +182,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** Returns a change that only informs the user. A step that returns nothing but notices is up to date. */
-export const noticeChange = (notice: string): WaitChange => ({ ...wait('', notice), notice });
+export const noticeChange = (notice: Hint): WaitChange => ({ ...wait('', formatHint(notice)), notice });
 
 /** Whether a change only informs the user. It is never pending. */
 export const isNotice = (change: Change): boolean => change.is === 'wait' && change.notice !== undefined;

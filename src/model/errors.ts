@@ -1,6 +1,18 @@
 import type { CommandStopper } from './host.ts';
 import { describeCommand } from './sh.ts';
 import { truncateText } from './excerpt.ts';
+import {
+  type Formatted,
+  type Hint,
+  advise,
+  formatHint,
+  formatHints,
+  joinHints,
+  labRestart,
+  otherLabCommand,
+  verbatim,
+  type Invocation,
+} from './hint.ts';
 
 /** A location in a text file. Lines and columns are 1-based. */
 export interface SourceLocation {
@@ -24,32 +36,43 @@ export function formatLocation({ file, line, column }: SourceLocation): string {
 export class LabError extends Error {
   /** `lab --help` lists the exit codes. */
   readonly exitCode: number = 1;
-  readonly hint: string | undefined;
-  constructor(message: string, hint?: string) {
+  /** What to do about the error. */
+  hint: string | undefined;
+  #advice: Hint | undefined;
+  constructor(message: string, hint?: Hint) {
     super(message);
     this.name = new.target.name;
-    this.hint = hint;
+    this.setHint(hint);
   }
 
-  /**
-   * Returns the message followed by its hints.
-   * @param localize - rewrites `lab` in a hint to match how the user invokes it, such as `npx lab`
-   */
-  explain(localize: (hint: string) => string): string {
-    return withHint(this.message, this.hint && localize(this.hint));
+  /** Replaces the hint, or formats its commands for another invocation. */
+  setHint(hint: Hint | undefined, invocation?: Invocation): this {
+    this.hint = hint && formatHint(hint, invocation);
+    this.#advice = hint;
+    return this;
+  }
+
+  /** The hint, with its commands not yet formatted. */
+  get advice(): Hint | undefined {
+    return this.#advice;
+  }
+
+  /** Returns the message followed by its hints. */
+  explain(): Hint {
+    return withHint(this.message, this.advice);
   }
 }
 
 /** Returns the message of any thrown value. */
 export const getErrorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-const withHint = (message: string, hint?: string) => (hint ? `${message}\n  ${hint}` : message);
+const withHint = (message: string, hint?: Hint): Hint => (hint ? advise(message, '\n  ', hint) : message);
 
 /** One problem in the user's input, with its location. */
 export interface Diagnostic {
   readonly place: SourceLocation;
   readonly message: string;
-  readonly hint?: string;
+  readonly hint?: Hint;
 }
 
 /** The limit on diagnostics per message. Any more would scroll the first ones off the screen. */
@@ -58,25 +81,26 @@ export const maxDiagnostics = 50;
 /** The input is invalid. Nothing has been changed. */
 export class InvalidInputError extends LabError {
   override readonly exitCode = 2;
-  readonly diagnostics: readonly Diagnostic[];
+  readonly diagnostics: readonly Formatted<Diagnostic>[];
+  readonly #explanation: Hint;
   /** @param count - the total number of diagnostics, if the list has been truncated */
   constructor(diagnostics: readonly Diagnostic[], count = diagnostics.length) {
     const shown = diagnostics.slice(0, maxDiagnostics).toSorted(compareByLocation);
     const more = count - shown.length;
     const all =
       more === 0 ? shown : [...shown, { place: { file: shown[0]?.place.file ?? '' }, message: `and ${more} more` }];
-    super(all.map(formatDiagnostic).join('\n'));
-    this.diagnostics = all;
+    const explanation = joinHints(all.map(explainDiagnostic), '\n');
+    super(formatHint(explanation));
+    this.diagnostics = formatHints(all);
+    this.#explanation = explanation;
   }
 
-  override explain(localize: (hint: string) => string): string {
-    return this.diagnostics
-      .map((diagnostic) => formatDiagnostic({ ...diagnostic, hint: diagnostic.hint && localize(diagnostic.hint) }))
-      .join('\n');
+  override explain(): Hint {
+    return this.#explanation;
   }
 }
 
-const formatDiagnostic = ({ place, message, hint }: Diagnostic) =>
+const explainDiagnostic = ({ place, message, hint }: Diagnostic) =>
   withHint(`${formatLocation(place)}: ${message}`, hint);
 
 const compareByLocation = ({ place: a }: Diagnostic, { place: b }: Diagnostic) =>
@@ -86,25 +110,25 @@ const compareByLocation = ({ place: a }: Diagnostic, { place: b }: Diagnostic) =
  * Creates an `InvalidInputError` with a single diagnostic.
  * @param where - the offending option, argument or file
  */
-export const invalidInput = (where: string, message: string, hint?: string): InvalidInputError =>
+export const invalidInput = (where: string, message: string, hint?: Hint): InvalidInputError =>
   new InvalidInputError([{ place: { file: where }, message, hint }]);
 
 /** Something cannot be read yet. `waitsFor` is the stopped host or unfinished step that it depends on. */
 export class NotReadyError extends LabError {
   readonly waitsFor: string;
-  constructor(waitsFor: string, message = `${waitsFor} is not ready yet`, hint?: string) {
+  constructor(waitsFor: string, message = `${waitsFor} is not ready yet`, hint?: Hint) {
     super(message, hint);
     this.waitsFor = waitsFor;
   }
 }
 
 /** Ends every error which reports that a machine cannot run a lab. The simulator needs only Node. */
-export const simulationHint = 'to try a simulated lab instead, run: lab up --cookbook';
+export const simulationHint = advise('to try a simulated lab instead, run: ', otherLabCommand('up', '--cookbook'));
 
 /** A machine lacks something that a sandbox needs. */
 export class UnsuitableMachineError extends LabError {
-  constructor(message: string, hint: string) {
-    super(message, `${hint}\n  ${simulationHint}`);
+  constructor(message: string, hint: Hint) {
+    super(message, advise(hint, '\n  ', simulationHint));
   }
 }
 
@@ -121,8 +145,8 @@ export class UnusableFileError extends RefusedError {}
 export interface AdoptableObject {
   /** A description for use in a list: `a domain molly`. */
   readonly what: string;
-  /** The `--adopt` argument that selects only this object. */
-  readonly adopt: string;
+  /** The `--adopt` arguments that add this object to those of the current run. */
+  readonly adopt: readonly string[];
   /** How to avoid the conflict by editing lab.yaml. */
   readonly instead: string;
 }
@@ -130,7 +154,7 @@ export interface AdoptableObject {
 /** The lab conflicts with an object that it did not create. */
 export class UnmanagedObjectError extends RefusedError {
   readonly adoptable: AdoptableObject | undefined;
-  constructor(message: string, hint?: string, adoptable?: AdoptableObject) {
+  constructor(message: string, hint?: Hint, adoptable?: AdoptableObject) {
     super(message, hint);
     this.adoptable = adoptable;
   }
@@ -157,7 +181,7 @@ interface CommandFailure {
   /** Either the command or a single string describing it. */
   readonly argv: readonly string[];
   readonly stderr: string;
-  readonly hint?: string;
+  readonly hint?: Hint;
 }
 
 /** Formats a command followed by its last lines of output. */
@@ -206,7 +230,7 @@ export class StepTimeoutError extends LabError {}
 /** The connection to a host failed or was lost. */
 export class UnreachableError extends LabError {
   readonly host: string;
-  constructor(host: string, reason: string, hint?: string) {
+  constructor(host: string, reason: string, hint?: Hint) {
     super(`cannot reach ${host}: ${reason}`, hint);
     this.host = host;
   }
@@ -262,7 +286,10 @@ export class FileReadError extends LabError {
     host: string,
     path: string,
     reason: string,
-    hint = `lab requires root access on hosts; to check the permissions, run: ls -ld ${path}`,
+    hint: Hint = advise(
+      'lab requires root access on hosts; to check the permissions, run: ',
+      verbatim(`ls -ld ${path}`),
+    ),
   ) {
     super(`cannot read ${path} on ${host}: ${reason}`, hint);
   }
@@ -277,7 +304,7 @@ export class GuestHostKeyError extends UnreachableError {
     super(
       guest,
       'its SSH host key has changed, or another machine is using its address',
-      'to restart the guests with their original keys, run: lab down && lab up',
+      advise('to restart the guests with their original keys, run: ', labRestart),
     );
   }
 }
@@ -302,7 +329,7 @@ export function formatErrorWithCauses(error: unknown): string {
   if (!(error instanceof LabError)) return getErrorMessage(error);
   const detail = error instanceof RunFailedError ? error.detail : [];
   const cause = error.cause === undefined ? [] : [formatErrorWithCauses(error.cause)];
-  return withHint([error.message, ...detail, ...cause].join('\n'), error.hint);
+  return formatHint(withHint([error.message, ...detail, ...cause].join('\n'), error.hint));
 }
 
 /** Whether an error is an expected failure, as opposed to a bug or a cancellation by the user. */

@@ -2,6 +2,7 @@ import type { BasicChange } from './change.ts';
 import type { AdoptableObject } from './errors.ts';
 import type { HostName } from './host.ts';
 import type { Evidence, StepId } from './step.ts';
+import type { Hint } from './hint.ts';
 
 /** Identifies a step in an event. */
 export interface StepInfo {
@@ -21,7 +22,7 @@ export interface OutlinedStep extends StepInfo {
 export interface Failure {
   readonly name: string;
   readonly message: string;
-  readonly hint?: string;
+  readonly hint?: Hint;
   readonly detail?: readonly string[];
   /** Set if rerunning the command will keep failing until the user follows the hint. */
   readonly permanent?: true;

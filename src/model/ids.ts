@@ -5,8 +5,6 @@
 
 /** The chapter IDs accepted by `lab up --only`. */
 export const chapterIds = {
-  /** Creates and starts the hosts, in a place that does so. */
-  hosts: 'sandbox',
   prerequisites: '0',
   fencingKey: '1',
   diskImages: '2',
@@ -33,3 +31,6 @@ export const stepIds = {
 
 /** The ID of the chapter that lists the edits to lab.yaml at the start of a plan. */
 export const preflightChapterId = 'preflight';
+
+/** The ID of the chapter that creates and starts the hosts, in a place that does so. */
+export const hostsChapterId = 'sandbox';

@@ -1,6 +1,7 @@
 import { findSecrets, secretPlaceholder } from './secret-layouts.ts';
 import { isSecretSetting } from './secret-names.ts';
 import { findRegisteredSecrets, isPublicName } from './secrets.ts';
+import { Advice, formatHint, isPlainObject } from './hint.ts';
 
 /*
  * Redaction happens where text leaves lab, and nowhere else. .dependency-cruiser.cjs lists those places. Code that
@@ -39,10 +40,7 @@ export function redactSecrets(text: string): string {
     .join('');
 }
 
-const isPlainObject = (data: unknown): data is Record<string, unknown> =>
-  typeof data === 'object' && data !== null && Object.getPrototypeOf(data) === Object.prototype;
-
-/** Redacts the strings in arrays and plain objects. Those that hold a secret are copied, and never modified. */
+/** Redacts the strings and hints in arrays and plain objects. Those that hold a secret are copied, and never modified. */
 export function redactSecretsInData<T>(data: T): T {
   // Histories repeat the same few strings thousands of times.
   const results = new Map<string, string>();
@@ -53,6 +51,7 @@ export function redactSecretsInData<T>(data: T): T {
       results.set(value, redacted);
       return redacted;
     }
+    if (value instanceof Advice) return redact(formatHint(value), key);
     if (Array.isArray(value)) {
       const items = value.map((item) => redact(item, ''));
       return items.every((item, n) => item === value[n]) ? value : items;

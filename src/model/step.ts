@@ -1,5 +1,6 @@
 import type { BasicChange, Change } from './change.ts';
 import type { Argv, Host, HostName, CommandResult, HostReader } from './host.ts';
+import type { Hint } from './hint.ts';
 
 export type StepId = string;
 
@@ -27,9 +28,9 @@ export interface WaitPolicy {
   /** A fallback to apply if the changes fail or time out. The wait then starts over. */
   readonly lastResort?: BasicChange;
   /** Advice for the user if a command fails or the wait times out. */
-  readonly hint?: string;
+  readonly hint?: Hint;
   /** Returns further advice that depends on the state of the hosts. */
-  readonly findWorkaround?: (readers: HostReaders) => Promise<string | undefined>;
+  readonly findWorkaround?: (readers: HostReaders) => Promise<Hint | undefined>;
   /** Briefly describes the current state, for progress output during the wait. */
   readonly state?: (readers: HostReaders) => Promise<string>;
   /** Returns output that explains a failure, such as the tail of a console log (see src/steps/diagnostics.ts). */
@@ -101,7 +102,7 @@ export interface Evidence {
   readonly layer?: string;
   /** A one-sentence summary of the result. */
   readonly message: string;
-  readonly hint?: string;
+  readonly hint?: Hint;
   /**
    * Measurements by name. Names ending in `Ms` are durations in milliseconds.
    * `fenced` is the guest that a fence test powered off or restarted.

@@ -9,11 +9,12 @@ import { formatLabLocation, getSshLogin, parseHostLocation } from '../labs/host-
 import { notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
 import type { LabConnections, Place, RemovalOptions } from '../labs/place.ts';
 import { removeLocalLabState } from '../labs/registry.ts';
-import { type Session, appendLabSelectionFlags, emitNotice } from '../labs/session.ts';
+import { type Session, emitNotice } from '../labs/session.ts';
 import { LabError, invalidInput, readIfReachable } from '../model/errors.ts';
 import { getParentDirectory } from '../steps/ownership.ts';
 import { registerLab } from './register-lab.ts';
 import { createTimeoutScale } from './timeout-scale.ts';
+import { advise, labCommand } from '../model/hint.ts';
 
 /**
  * Creates the place for hosts that exist without lab, which neither creates nor starts them. A place overrides what
@@ -103,6 +104,6 @@ function createPartialDestroyError({ session, lab, unreachableHosts }: LabContex
   const remaining = [...guests, `anything else that belongs to ${lab.name} on ${hosts}`, ...disks];
   return new LabError(
     `could not remove ${remaining.join(', ')}`,
-    `once you can reach ${hosts} again, run: ${appendLabSelectionFlags('lab destroy', session)}`,
+    advise(`once you can reach ${hosts} again, run: `, labCommand('destroy')),
   );
 }

@@ -5,7 +5,10 @@ import type { PlaceEntry } from '../labs/place.ts';
  * Xen dom0, and otherwise runs a sandbox. Each is loaded only when it is asked.
  */
 export const places: readonly PlaceEntry[] = [
-  { locations: ['local', 'libvirt', 'ssh'], load: () => import('./user-hosts/provider.ts') },
-  { locations: ['sandbox', 'ssh'], load: () => import('./sandbox/provider.ts') },
-  { locations: ['simulated'], load: () => import('./simulator/provider.ts') },
+  {
+    locations: ['local', 'libvirt', 'ssh'],
+    load: async () => (await import('./user-hosts/provider.ts')).userHostsProvider,
+  },
+  { locations: ['sandbox', 'ssh'], load: async () => (await import('./sandbox/provider.ts')).sandboxProvider },
+  { locations: ['simulated'], load: async () => (await import('./simulator/provider.ts')).simulatorProvider },
 ];

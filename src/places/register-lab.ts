@@ -16,6 +16,7 @@ import {
 } from '../labs/registry.ts';
 import { type Session, emitNotice } from '../labs/session.ts';
 import { getErrorMessage } from '../model/errors.ts';
+import { advise } from '../model/hint.ts';
 
 /**
  * Records a lab in the registry.
@@ -31,13 +32,15 @@ export async function registerLab(context: LabContext, traits: Pick<LabRegistryE
   const sameFileEntries = entries.filter(({ file }) => file === entry.file);
   if (entry.isRenamed) entry.isFirstOfFile = previous ? previous.isFirstOfFile : sameFileEntries.length === 0;
   // This lab may seem new only because its entry is damaged beyond recognition.
-  if (!previous)
-    for (const { error } of readUnusableLabEntries(session.env)) emitNotice(session, error.explain(String));
+  if (!previous) for (const { error } of readUnusableLabEntries(session.env)) emitNotice(session, error.explain());
   if (!previous)
     for (const other of sameFileEntries)
       emitNotice(
         session,
-        `the lab ${other.name} on ${other.where} still exists; to remove it, run: ${formatDestroyCommand(other)}`,
+        advise(
+          `the lab ${other.name} on ${other.where} still exists; to remove it, run: `,
+          formatDestroyCommand(other),
+        ),
       );
   await writeEntryOrWarn(session, labRegistryEntryPath(entry, session.env), entry);
 }

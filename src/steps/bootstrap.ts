@@ -20,6 +20,7 @@ import {
   type RecordLocation,
 } from './run-once.ts';
 import { task } from './task.ts';
+import { advise, chainCommands, labUp, joinHints, labSsh } from '../model/hint.ts';
 
 /*
  * `cluster.bootstrap` may format a disk, so it must never run twice. Every node keeps a copy of its record, which
@@ -56,24 +57,33 @@ function createAmbiguousEditError(
   unmatched: readonly string[],
 ) {
   const hints = [
-    ...edited.map(({ id, text }) => `to mark ${quoteCommand(text)} as done, run: ${formatAppendCommand(location, id)}`),
-    'to run the commands that you have not marked, run: ' +
-      `${formatAppendCommand(location, ...unmatched.map((id) => `forget ${id}`))} && lab up`,
+    ...edited.map(({ id, text }) =>
+      advise(`to mark ${quoteCommand(text)} as done, run: `, formatAppendCommand(location, id)),
+    ),
+    advise(
+      'to run the commands that you have not marked, run: ',
+      chainCommands(formatAppendCommand(location, ...unmatched.map((id) => `forget ${id}`)), labUp),
+    ),
   ];
   return new RefusedError(
     `a command in ${key} was edited or removed after it succeeded, so lab cannot tell which commands must still run`,
-    hints.join('\n'),
+    joinHints(hints, '\n'),
   );
 }
 
 function createLostRecordError({ guest }: RecordLocation): RefusedError {
   const toCommandLine = (line: string) =>
-    `lab ssh ${guest} -- 'mkdir -p ${GUEST_STATE_DIRECTORY}; echo ${line} > ${recordPath}' && lab up`;
+    chainCommands(labSsh(guest, `mkdir -p ${GUEST_STATE_DIRECTORY}; echo ${line} > ${recordPath}`), labUp);
   return new RefusedError(
     `${key} has run in this lab before, but on none of its present nodes; ` +
       'running it again may overwrite the data on the shared storage',
-    `to keep the data and skip the commands, run: ${toCommandLine(completeLine)}\n` +
-      `to run them again, run: ${toCommandLine(beginLine)}`,
+    advise(
+      'to keep the data and skip the commands, run: ',
+      toCommandLine(completeLine),
+      '\n',
+      'to run them again, run: ',
+      toCommandLine(beginLine),
+    ),
   );
 }
 

@@ -14,6 +14,7 @@ import { file, decodeText } from '../model/change.ts';
 import { OwnedByOtherLabError } from '../model/errors.ts';
 import type { Task } from '../model/step.ts';
 import { task } from './task.ts';
+import { type Hint, isHint, uniqueHints, verbatim, joinHints } from '../model/hint.ts';
 import * as z from 'zod';
 
 /**
@@ -36,11 +37,20 @@ export function ensureHostResourcesClaimed(lab: LabOnHost, daemons: readonly Fen
         const clashes = [...labClaims.keys()].filter((what) => claims[n]?.includes(what));
         if (clashes.length === 0) continue;
         const alternatives = [...labClaims].flatMap(([what, change]) => (taken.includes(what) ? [change] : []));
-        const hints = alternatives.filter((change) => typeof change === 'string');
-        const values = alternatives.filter((change) => typeof change !== 'string').reduce(mergeConfigPatch, {});
+        const hints = alternatives.filter(isHint);
+        const values = alternatives
+          .filter((change): change is ConfigPatch => !isHint(change))
+          .reduce(mergeConfigPatch, {});
         throw new OwnedByOtherLabError(
           `another lab on this host (${name}) is already using:\n${clashes.map((what) => `  ${what}`).join('\n')}`,
-          [`update ${lab.name}'s lab.yaml:`, ...new Set(hints), ...formatPatchedYamlLines(lab, values)].join('\n  '),
+          joinHints(
+            [
+              `update ${lab.name}'s lab.yaml:`,
+              ...uniqueHints(hints),
+              ...formatPatchedYamlLines(lab, values).map((line) => verbatim(line)),
+            ],
+            '\n  ',
+          ),
         );
       }
       // Keep paths that have been removed from lab.yaml, because `lab destroy` still needs to find those files.
@@ -59,10 +69,10 @@ export interface FenceDaemonClaim {
    * Suggests how to resolve a conflict with another lab, either as lab.yaml values or as a hint.
    * @param port - an alternative port to suggest
    */
-  readonly alternative: (port: number) => ConfigPatch | string;
+  readonly alternative: (port: number) => ConfigPatch | Hint;
 }
 
-type Claim = [string, ConfigPatch | string];
+type Claim = [string, ConfigPatch | Hint];
 
 /** The randomly chosen namespace for name-based (version 5) UUIDs. */
 const NAMESPACE = '0b0f2c0c-6c5e-4f3e-8a61-1a0c1f9f7b52';
@@ -96,7 +106,7 @@ function listClaims(lab: LabOnHost, daemons: readonly FenceDaemonClaim[], taken:
   const images = { image: { path: `/guests/${name}/default.img` } };
   const managedImages = listLabImages(lab).filter(({ install }) => install.by !== 'none');
   const files = [...managedImages, ...disks, ...guests.flatMap((guest) => guest.disks)].map(({ path }) => path);
-  return new Map<string, ConfigPatch | string>([
+  return new Map<string, ConfigPatch | Hint>([
     ...guests.flatMap((guest): Claim[] => [
       [`the domain ${guest.name}`, newGuests],
       [guest.domainFile, newGuests],

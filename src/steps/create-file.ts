@@ -13,6 +13,7 @@ import {
   readOwnershipXattr,
 } from './ownership.ts';
 import { task } from './task.ts';
+import { advise } from '../model/hint.ts';
 
 /** A key or disk to create. It is readable only by root, because disks contain keys too. */
 export interface CreateFileOptions {
@@ -93,7 +94,7 @@ function assertConfiguredSize(host: HostReader, options: CreateFileOptions, size
     : 'to rebuild it (existing guests keep their current disks)';
   throw new UnusableFileError(
     `${path} is ${size} bytes, but lab.yaml specifies ${bytes} bytes, and lab does not resize disks`,
-    `${keep}${replace}, ${formatRecreateHint(host, [path], isManaged && users !== undefined)}`,
+    advise(`${keep}${replace}, `, formatRecreateHint(host, [path], isManaged && users !== undefined)),
   );
 }
 

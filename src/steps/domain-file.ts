@@ -9,9 +9,10 @@ import type { Guest, Lab } from '../config/lab.ts';
 import { guestNameSchema } from '../config/schema/values.ts';
 import { noticeChange, decodeText } from '../model/change.ts';
 import { decodeUserText } from '../util/user-files.ts';
-import { formatAdoptArgs, createUnmanagedError, type OwningLab } from './ownership.ts';
+import { listNamesToAdopt, createUnmanagedError, type OwningLab } from './ownership.ts';
 import { isBackupPath, planManagedFile } from './managed-file.ts';
 import { task } from './task.ts';
+import { advise, labUp } from '../model/hint.ts';
 
 /**
  * Writes a guest's domain config file by copying a template and filling in the guest's values (the cookbook,
@@ -37,7 +38,7 @@ export function ensureDomainConfigFile(
     const adopt = owner.adopt?.includes(name) ? [...owner.adopt, path] : (owner.adopt ?? []);
     const currentOwner = text === undefined ? owner.name : parseOwnershipMarker(text, path)?.lab;
     if (currentOwner !== owner.name && !adopt.includes(path))
-      throw createUnmanagedError(path, currentOwner, formatAdoptArgs(adopt, name));
+      throw createUnmanagedError(path, currentOwner, listNamesToAdopt(adopt, name));
     const isManaged = text !== undefined && currentOwner === owner.name;
     // An interrupted cp leaves an empty file, which lacks the template's boot settings.
     const [sourcePath, sourceBytes] = text ? [path, existingBytes] : [base, baseBytes];
@@ -48,8 +49,14 @@ export function ensureDomainConfigFile(
     if (isManaged && !guest.cluster && ownerPattern.exec(stripMarkerChecksum(text))?.[2] === 'node')
       throw new UnmanagedObjectError(
         `${name} is already a cluster node, but guests.${name}.cluster is false in lab.yaml`,
-        `to take ${name} out of the cluster, recreate the guest: ` +
-          'remove it from lab.yaml and run lab up, then add it back and run lab up again',
+        advise(
+          `to take ${name} out of the cluster, recreate the guest: `,
+          'remove it from lab.yaml and run ',
+          labUp,
+          ', then add it back and run ',
+          labUp,
+          ' again',
+        ),
       );
     const line = renderDomainOwnerMarker(owner.name, source, guest);
     const marked = isManaged

@@ -18,6 +18,7 @@ import { task } from './task.ts';
 import { formatImageFileRemoval } from '../util/image-file-removal.ts';
 import { quoteShellWord } from '../model/quote.ts';
 import { runToExit } from '../util/run-or-throw.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /** Host-side access to a powered-off guest's files. Methods must never follow guest symlinks to host files. */
 export interface OfflineGuestDisk {
@@ -51,7 +52,10 @@ export function createImageGuestDisk(guest: string, image: string, original: str
     const input = requests.map((request) => `${request}\n`).join('');
     const { code, stderr } = await runToExit(host, sh(copyIntoImage, target, staging), { input, timeoutMs: 600_000 });
     const description = [`write ${guest}'s config files to ${image}`];
-    const repair = `to repair the filesystem, run on the host: e2fsck -fy ${quoteShellWord(target)}`;
+    const repair = advise(
+      'to repair the filesystem, run on the host: ',
+      verbatim(`e2fsck -fy ${quoteShellWord(target)}`),
+    );
     const hint = code === 4 ? repair : undefined;
     if (code !== 0) throw new CommandFailedError({ host: host.name, argv: description, code, stderr, hint });
   }
@@ -106,7 +110,7 @@ async function assertNoSymlinkedParents(
   const hint =
     inImage && inImage.kind !== 'directory'
       ? 'this path is inherited from the base image; edit the base image so that the path is a directory'
-      : `if the file is safe to delete, run this on the host: ${await disk.removal(host, link)}`;
+      : advise('if the file is safe to delete, run this on the host: ', verbatim(await disk.removal(host, link)));
   throw new RefusedError(`${link} on ${guest}'s disk is not a directory`, hint);
 }
 

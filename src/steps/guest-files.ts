@@ -9,6 +9,7 @@ import { LabError } from '../model/errors.ts';
 import type { FileReader, HostReader } from '../model/host.ts';
 import { hasAdoptionBackup } from './adoption-backups.ts';
 import { planEditedFileOverwrite } from './managed-file.ts';
+import { advise, labUp } from '../model/hint.ts';
 
 /** A text file on a guest. If its format allows comments, it starts with an ownership marker. */
 interface TextFile {
@@ -96,7 +97,7 @@ function copyFromHost({ host, root }: GuestFileContext, { from, path, mode }: Co
     async act(guest) {
       const bytes = await host.readFile(from);
       if (bytes === undefined)
-        throw new LabError(`${from} not found on ${host.name}`, 'to recreate the file, run: lab up');
+        throw new LabError(`${from} not found on ${host.name}`, advise('to recreate the file, run: ', labUp));
       await guest.writeFile(path, bytes, mode);
     },
   };

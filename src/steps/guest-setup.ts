@@ -27,6 +27,7 @@ import {
   createUploadChange,
 } from './setup-files.ts';
 import { task } from './task.ts';
+import { type Hint, advise } from '../model/hint.ts';
 
 /**
  * The guest's setup record, with one digest line for each package file, file and command currently in `setup`.
@@ -161,8 +162,8 @@ const omitCommands = (lines: readonly string[], commands: readonly PreparedComma
 const listChangesExcept = (commands: readonly PreparedCommand[], omittedId?: string) =>
   commands.flatMap(({ id, change }) => (id === omittedId ? [] : change));
 
-const planBackgroundNotice = (commands: readonly PreparedCommand[], hint: string) =>
-  commands.some(({ text }) => backgroundPattern.test(text)) ? [noticeChange(backgroundWarning + hint)] : [];
+const planBackgroundNotice = (commands: readonly PreparedCommand[], hint: Hint) =>
+  commands.some(({ text }) => backgroundPattern.test(text)) ? [noticeChange(advise(backgroundWarning, hint))] : [];
 
 /** The record identifies a command by its text, so it cannot tell a repetition from the first run. */
 function planRepetitionNotices(commands: readonly PreparedCommand[], run: GuestSetup['run']): readonly Change[] {

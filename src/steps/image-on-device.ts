@@ -3,6 +3,7 @@ import { LabError, NotReadyError, RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
 import { task } from './task.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /** A device is considered empty if it starts with this many MiB of zeros. */
 const comparedMiB = 10;
@@ -32,7 +33,10 @@ export function ensureImageOnBlockDevice(
     if (zeros.code > 1 && !(await host.stat(device))) throw new NotReadyError(device, `${device} does not exist`);
     if (zeros.code > 1) throw new LabError(`cannot read ${device} on ${host.name}: ${zeros.stderr.trim()}`);
     if (zeros.code !== 0 && (deviceUuid === '' || deviceUuid !== imageUuid)) {
-      const hint = `if the data is no longer needed, clear the device by running: ${wipeArgv(device).join(' ')}`;
+      const hint = advise(
+        'if the data is no longer needed, clear the device by running: ',
+        verbatim(wipeArgv(device).join(' ')),
+      );
       throw new RefusedError(`${device} contains data that was not written by lab`, hint);
     }
     return [

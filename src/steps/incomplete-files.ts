@@ -2,6 +2,7 @@ import { readFileBytes } from '../facts/file-bytes.ts';
 import { diskHeaderBytes, parseRequiredDiskSize } from '../formats/disk-header.ts';
 import { UnusableFileError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
+import { advise, labRestart, verbatim, type Hint } from '../model/hint.ts';
 
 /*
  * A file that exists is not necessarily complete: a manual cp or dd may have been interrupted, or the host may have
@@ -13,10 +14,10 @@ import type { HostReader } from '../model/host.ts';
  * Formats the commands that make lab create files afresh.
  * @param needsRestart - whether running guests may still be using the old files
  */
-export function formatRecreateHint(host: HostReader, paths: readonly string[], needsRestart = false): string {
+export function formatRecreateHint(host: HostReader, paths: readonly string[], needsRestart = false): Hint {
   const moves = paths.map((path) => `mv -i ${path} ${path}.old`).join(' && ');
-  const next = needsRestart ? 'then run: lab down && lab up' : 'then rerun lab';
-  return `run this on ${host.name}: ${moves}\n${next}`;
+  const next = needsRestart ? advise('then run: ', labRestart) : 'then rerun lab';
+  return advise(`run this on ${host.name}: `, verbatim(moves), '\n', next);
 }
 
 /**
@@ -26,7 +27,10 @@ export function formatRecreateHint(host: HostReader, paths: readonly string[], n
 export function createIncompleteFileError(host: HostReader, path: string, defect: string, needsRestart = false) {
   return new UnusableFileError(
     `${path} is incomplete: ${defect}`,
-    `restore the file from a backup; alternatively, to recreate it, ${formatRecreateHint(host, [path], needsRestart)}`,
+    advise(
+      'restore the file from a backup; alternatively, to recreate it, ',
+      formatRecreateHint(host, [path], needsRestart),
+    ),
   );
 }
 

@@ -6,6 +6,7 @@ import type { Step, HostReaders, Task } from '../model/step.ts';
 import { findSizeDefect, formatRecreateHint } from './incomplete-files.ts';
 import { getParentDirectory, planMissingDirectories, type OwningLab, planFileAdoption } from './ownership.ts';
 import { task } from './task.ts';
+import { advise } from '../model/hint.ts';
 
 /**
  * Copies keys from the host on which `sourceStep` created them. In transit, they are held only in lab's memory.
@@ -68,8 +69,11 @@ export function ensureSshKeyPair(
     const createError = (defect: string) =>
       new UnusableFileError(
         `SSH private key ${path} is unusable: ${defect}`,
-        'restore the key from a backup; ' +
-          `alternatively, to generate a new one, ${formatRecreateHint(host, existing, true)}`,
+        advise(
+          'restore the key from a backup; ',
+          'alternatively, to generate a new one, ',
+          formatRecreateHint(host, existing, true),
+        ),
       );
     if (key) {
       const defect = findSizeDefect(key.size, minPrivateKeyBytes);

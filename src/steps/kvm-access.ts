@@ -3,19 +3,20 @@ import { decodeText } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import { type HostReader, formatHostName } from '../model/host.ts';
 import { buildPackageInstallHint } from './packages.ts';
+import { type Hint, advise, chainCommands, labCommand, labUp, verbatim } from '../model/hint.ts';
 
 const kvmPath = '/dev/kvm';
 const accessTestArgv = ['test', '-r', kvmPath, '-a', '-w', kvmPath] as const;
 
 /** A sandbox gets its devices and groups when it starts, so only a restart picks up new access to /dev/kvm. */
-const restartCommand = 'lab sandbox down && lab up';
+const restartCommand = chainCommands(labCommand('sandbox', 'down'), labUp);
 
 /** Why /dev/kvm cannot be opened. */
 interface KvmAccessProblem {
   readonly message: string;
-  readonly hint: string;
+  readonly hint: Hint;
   /** The hint as a `lab doctor` fix. Omitted if the device does not exist. */
-  readonly fix?: { readonly message: string; readonly command: string };
+  readonly fix?: { readonly message: Hint; readonly command: Hint };
 }
 
 /**
@@ -53,14 +54,21 @@ export async function diagnoseKvmAccess(machine: HostReader): Promise<KvmAccessP
     const message = `${user} does not have permission to open ${kvmPath}`;
     if (!hasJoinableGroup) {
       const fix = { message: 'grant access until the next reboot', command: await buildAclCommand(machine, user) };
-      return { message, hint: `to ${fix.message}, run: ${fix.command}`, fix };
+      return { message, hint: advise(`to ${fix.message}, run: `, verbatim(fix.command)), fix };
     }
     const command = `sudo usermod -aG ${group} ${user}`;
     // logind grants access to whoever has the active seat (70-uaccess.rules).
-    const advice =
-      'switch back to your desktop session, ' +
-      `or join the ${group} group, log in again and restart the sandbox (${restartCommand})`;
-    return { message, hint: `run: ${command}, then log in again`, fix: { message: advice, command } };
+    const advice = advise(
+      'switch back to your desktop session, ',
+      `or join the ${group} group, log in again and restart the sandbox (`,
+      restartCommand,
+      ')',
+    );
+    return {
+      message,
+      hint: advise('run: ', verbatim(command), ', then log in again'),
+      fix: { message: advice, command },
+    };
   }
   const hint = getMissingDeviceHint(decodeText(cpuinfo) ?? '');
   return { message: `${kvmPath} does not exist on ${formatHostName(machine.name)}`, hint };
@@ -69,17 +77,21 @@ export async function diagnoseKvmAccess(machine: HostReader): Promise<KvmAccessP
 /** Explains why a running sandbox has no access to /dev/kvm. The hint lists every step that is needed to get KVM. */
 export async function explainSandboxWithoutKvm(machine: HostReader): Promise<KvmAccessProblem> {
   const problem = await diagnoseKvmAccess(machine);
-  if (problem) return { ...problem, hint: `${problem.hint}; afterwards, run: ${restartCommand}` };
+  if (problem) return { ...problem, hint: advise(problem.hint, '; afterwards, run: ', restartCommand) };
   return {
     message: `the sandbox was started before you were given access to ${kvmPath}`,
-    hint: `to use KVM, run: ${restartCommand}`,
+    hint: advise('to use KVM, run: ', restartCommand),
     fix: { message: 'restart the sandbox', command: restartCommand },
   };
 }
 
-function getMissingDeviceHint(cpuinfo: string): string {
+function getMissingDeviceHint(cpuinfo: string): Hint {
   if (hasCpuSupport(cpuinfo))
-    return `run: sudo modprobe -a kvm_intel kvm_amd; if this is a container, start it with --device ${kvmPath}`;
+    return advise(
+      'run: ',
+      verbatim('sudo modprobe -a kvm_intel kvm_amd'),
+      `; if this is a container, start it with --device ${kvmPath}`,
+    );
   if (/^flags.*\bhypervisor\b/m.test(cpuinfo)) return 'enable nested virtualisation for this VM';
   return 'enable virtualisation (VT-x or AMD-V) in the firmware settings';
 }

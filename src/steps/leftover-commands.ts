@@ -3,6 +3,7 @@ import { decodeText } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import { flatMapAsync } from '../util/async-arrays.ts';
+import { advise, labSsh } from '../model/hint.ts';
 
 /*
  * Finds the user's commands that an earlier run has left running. The work lock (hosts/work-lock.ts) covers neither a
@@ -33,7 +34,7 @@ async function findProcesses(guest: HostReader, file: string, texts: readonly st
 export const createStillRunningError = (key: string, guest: string, group: string): RefusedError =>
   new RefusedError(
     `a ${key} command from an earlier run is still running on ${guest}`,
-    `wait for it to finish, or to stop it, run: lab ssh ${guest} -- kill -TERM -${group}`,
+    advise('wait for it to finish, or to stop it, run: ', labSsh(guest, 'kill', '-TERM', `-${group}`)),
   );
 
 /** Returns the process group of a command that lab started on a guest, if one is still running. */

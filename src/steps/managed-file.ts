@@ -5,7 +5,7 @@ import type { FileReader, HostReader } from '../model/host.ts';
 import { describeRemovedLines } from '../util/removed-lines.ts';
 import type { HostReaders, Task } from '../model/step.ts';
 import {
-  formatAdoptArgs,
+  listNamesToAdopt,
   getParentDirectory,
   createUnmanagedError,
   planMissingDirectories,
@@ -72,7 +72,7 @@ export async function planManagedFile(
   }
   const isStock = marker === undefined && (await readStockStatus()) === true;
   if (!isStock && !owner.adopt?.includes(path))
-    throw createUnmanagedError(path, marker?.lab, formatAdoptArgs(owner.adopt, path), alternative);
+    throw createUnmanagedError(path, marker?.lab, listNamesToAdopt(owner.adopt, path), alternative);
   const original = decodeText(await host.readFile(getOriginalBackupPath(path)));
   // Keep the first backup, because `lab destroy` restores it.
   const backup =

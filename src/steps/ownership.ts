@@ -5,6 +5,7 @@ import type { HostReader } from '../model/host.ts';
 import { setMarkerCommand, markerXattrNames, type MarkerKind } from '../model/marker.ts';
 import type { Lab } from '../config/lab.ts';
 import { HOST_LABS_DIRECTORY } from '../config/paths.ts';
+import { advise, labUpAdopting } from '../model/hint.ts';
 
 /** The lab that owns newly created files, and the unmanaged files that it may adopt. */
 export type OwningLab = Pick<Lab, 'name' | 'adopt'>;
@@ -44,31 +45,28 @@ export async function planFileAdoption(
 ): Promise<readonly Change[]> {
   const owner = await readOwnershipXattr(host, path);
   if (owner === name) return [];
-  if (!adopt.includes(path)) throw createUnmanagedError(path, owner, formatAdoptArgs(adopt, path), alternative);
+  if (!adopt.includes(path)) throw createUnmanagedError(path, owner, listNamesToAdopt(adopt, path), alternative);
   return [setMarkerCommand(path, owner ?? 'nobody', 'before'), setMarkerCommand(path, name)];
 }
 
-/**
- * Formats the arguments that follow `--adopt` in a hint. The current run's names are repeated, because a run that
- * stops early adopts nothing.
- */
-export const formatAdoptArgs = (names: OwningLab['adopt'] = [], name: string) => [...names, name].join(' --adopt ');
+/** Lists the names to adopt in a hint. The current run's are repeated, because a run that stops early adopts nothing. */
+export const listNamesToAdopt = (names: OwningLab['adopt'] = [], name: string): readonly string[] => [...names, name];
 
 /**
  * Creates the error for an unmanaged object that is in the way.
- * @param adopt - the name to pass to `--adopt`
+ * @param adopt - the names to pass to `--adopt`
  * @param alternative - how to avoid the conflict by changing lab.yaml
  */
 export function createUnmanagedError(
   what: string,
   owner: string | undefined,
-  adopt: string,
+  adopt: readonly string[],
   alternative = 'choose a different name in lab.yaml',
 ): UnmanagedObjectError {
   const ownership = owner === undefined ? 'was not created by lab' : `belongs to another lab (${owner})`;
   return new UnmanagedObjectError(
     `${what} already exists and ${ownership}`,
-    `move it out of the way or ${alternative}; to adopt ${what} instead, run: lab up --adopt ${adopt}`,
+    advise(`move it out of the way or ${alternative}; to adopt ${what} instead, run: `, labUpAdopting(adopt)),
     owner === undefined ? { what, adopt, instead: alternative } : undefined,
   );
 }

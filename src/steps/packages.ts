@@ -8,6 +8,7 @@ import type { Task } from '../model/step.ts';
 import { requireCondition, task } from './task.ts';
 import { getDebianPackageName, type PackageSpec, packageNameMappings } from './package-names.ts';
 import { createAptProgressParser } from './apt-progress.ts';
+import { advise, labCommand, verbatim, joinHints, type Hint } from '../model/hint.ts';
 
 /** A package manager, and the distributions that use it. */
 interface PackageManager {
@@ -43,7 +44,7 @@ interface PackageManager {
    * Explains why `unattended` failed.
    * @param install - the commands that the user can run instead
    */
-  explain?(result: CommandResult, install: string): string | undefined;
+  explain?(result: CommandResult, install: string): Hint | undefined;
 }
 
 const rpm: Pick<PackageManager, 'query' | 'isMissing'> = {
@@ -80,7 +81,10 @@ const managers: readonly PackageManager[] = [
       const removed = /^The following packages will be REMOVED:\n((?: .*\n)+)/m.exec(stdout)?.[1];
       if (removed === undefined) return undefined;
       const names = removed.trim().split(/\s+/).join(' ');
-      return `installing the required packages would remove ${names}; to proceed anyway, run on the host: ${install}`;
+      return advise(
+        `installing the required packages would remove ${names}; to proceed anyway, run on the host: `,
+        verbatim(install),
+      );
     },
   },
   {
@@ -101,7 +105,7 @@ const managers: readonly PackageManager[] = [
     unattended: ['dnf', 'install', '--assumeyes', '--setopt=install_weak_deps=False'],
     explain: ({ stderr }, install) =>
       install.includes('/epel/') && /Unable to find a match|No match for argument/.test(stderr)
-        ? `to enable EPEL and install the packages, run on the host: ${install}`
+        ? advise('to enable EPEL and install the packages, run on the host: ', verbatim(install))
         : undefined,
   },
   {
@@ -146,7 +150,7 @@ export const requirePackages = (on: HostName, names: readonly PackageSpec[]): Ta
     if (installHint === '') return undefined;
     return {
       message: `required packages are missing on ${host.name}`,
-      hint: `to install them, run this on ${host.name}: ${installHint}`,
+      hint: advise(`to install them, run this on ${host.name}: `, verbatim(installHint)),
     };
   });
 
@@ -210,11 +214,14 @@ async function readMissingPackages(host: HostReader, names: readonly PackageSpec
     throw new RefusedError(
       `${formatHostName(host.name)} needs ${manualInstalls.join(' ')}, ` +
         'but lab has no package mapping for this distribution',
-      [
-        ...(installHint ? [`run: ${installHint}`] : []),
-        `install manually: ${manualInstalls.map((file) => downloadHints[file] ?? file).join(', ')}`,
-        'or use a Debian 12 host: lab up --host ssh://root@HOST',
-      ].join('; '),
+      joinHints(
+        [
+          ...(installHint ? [advise('run: ', verbatim(installHint))] : []),
+          `install manually: ${manualInstalls.map((file) => downloadHints[file] ?? file).join(', ')}`,
+          advise('or use a Debian 12 host: ', labCommand('up', '--host', 'ssh://root@HOST')),
+        ],
+        '; ',
+      ),
     );
   return { manager, missing: notInstalled, installHint };
 }

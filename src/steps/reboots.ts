@@ -4,6 +4,7 @@ import type { HostReader } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { HostReaders } from '../model/step.ts';
 import { poll } from '../util/poll.ts';
+import { advise, labCommand, labUp } from '../model/hint.ts';
 import isShuttingDownScript from './is-shutting-down.sh';
 
 /* Observes whether a user's command has rebooted its guest. A container gets a boot ID of its own (boot.pl). */
@@ -68,13 +69,13 @@ export async function awaitAnyReboot(watch: RebootWatch): Promise<boolean> {
     reportProgress(`waiting for ${guest.name} to ${hasRebooted ? 'reboot' : 'respond again'}`);
     if (await probes.isPoweredOn(readers)) lastOnAt = performance.now();
     else if (performance.now() - lastOnAt > maxOffMs)
-      throw new LabError(`${guest.name} has been off since ${cause}`, 'to boot it and continue, run: lab up');
+      throw new LabError(`${guest.name} has been off since ${cause}`, advise('to boot it and continue, run: ', labUp));
     return false;
   }
   if (await poll(isSettled, { timeoutMs: rebootTimeoutMs, signal })) return hasRebooted;
   signal?.throwIfAborted();
   throw new LabError(
     `${guest.name} has not come back since ${cause}`,
-    `to see its console, run: lab console ${guest.name}`,
+    advise('to see its console, run: ', labCommand('console', guest.name)),
   );
 }

@@ -8,6 +8,7 @@ import { assertNoLeftoverSshCommand, createStillRunningError, findLeftoverComman
 import { awaitAnyReboot, type GuestProbes, readBootId, readIfAlive } from './reboots.ts';
 import runOnceScript from './run-once.sh';
 import { buildUserScriptCommand, userCommandTimeoutMs } from './user-script.ts';
+import { advise, chainCommands, labUp, Advice, labSsh } from '../model/hint.ts';
 
 /*
  * Runs the commands of `setup.run` and `cluster.bootstrap`, which must not run again once they have succeeded. The
@@ -59,8 +60,8 @@ export interface RecordLocation {
 }
 
 /** Formats the command with which the user appends lines to a record. */
-export const formatAppendCommand = ({ guest, path }: RecordLocation, ...lines: readonly string[]): string =>
-  `lab ssh ${guest} -- '${lines.map((line) => `echo ${line} >> ${path}`).join('; ')}'`;
+export const formatAppendCommand = ({ guest, path }: RecordLocation, ...lines: readonly string[]): Advice =>
+  labSsh(guest, lines.map((line) => `echo ${line} >> ${path}`).join('; '));
 
 /** Quotes the start of a command for a message. Skips a shebang line, which would not tell two scripts apart. */
 export const quoteCommand = (text: string): string => `\`${truncateCommand(text.trim().replace(/^#!.*\n\s*/, ''))}\``;
@@ -112,7 +113,7 @@ function createSupervisor(path: string, { id, text }: OnceOnlyCommand, site: Com
     if (hasRebooted && lastLine === id) return;
     if (lastLine !== `started ${id}`) throw failure;
     const hint = formatUnknownOutcomeHint({ guest: guest.name, path }, id);
-    if (!hasRebooted) throw Object.assign(failure, { hint: `lab cannot tell whether it did its work\n${hint}` });
+    if (!hasRebooted) throw failure.setHint(advise('lab cannot tell whether it did its work\n', hint));
     throw new RefusedError(
       `${guest.name} rebooted before ${quoteCommand(text)} from ${key} had succeeded, ` +
         'so lab cannot tell whether it did its work',
@@ -122,8 +123,13 @@ function createSupervisor(path: string, { id, text }: OnceOnlyCommand, site: Com
 }
 
 const formatUnknownOutcomeHint = (location: RecordLocation, id: string) =>
-  `to run it again, run: ${formatAppendCommand(location, `failed ${id}`)} && lab up\n` +
-  `to mark it as done, run: ${formatAppendCommand(location, id)} && lab up`;
+  advise(
+    'to run it again, run: ',
+    chainCommands(formatAppendCommand(location, `failed ${id}`), labUp),
+    '\n',
+    'to mark it as done, run: ',
+    chainCommands(formatAppendCommand(location, id), labUp),
+  );
 
 /** Returns the change that waits for an earlier run's command, if one is still running on the step's guest. */
 export async function planLeftoverWait({ key, readers, probes }: CommandSite): Promise<Change | undefined> {

@@ -5,6 +5,7 @@ import { type Change, decodeText, file } from '../model/change.ts';
 import { getErrorMessage, LabError } from '../model/errors.ts';
 import type { Host, HostReader } from '../model/host.ts';
 import { renderSetupRecordLine, type SetupFileCopy } from './setup-files.ts';
+import { advise, labSsh } from '../model/hint.ts';
 
 /*
  * A `setup.run` command may modify what `setup.files` has copied. lab compares the copies before and after each
@@ -44,7 +45,7 @@ async function readEdits(guest: HostReader): Promise<SetupEdits> {
   } catch (error) {
     throw new LabError(
       `${guest.name}:${editsPath} is corrupt: ${getErrorMessage(error)}`,
-      `to discard it, run: lab ssh ${guest.name} -- rm ${editsPath}`,
+      advise('to discard it, run: ', labSsh(guest.name, 'rm', editsPath)),
     );
   }
 }

@@ -7,6 +7,7 @@ import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
 import { task } from './task.ts';
+import { advise, labRestart } from '../model/hint.ts';
 
 /* A snapshot covers the guests but not their host, so it can only be restored while the lab has the same layout. */
 
@@ -34,7 +35,11 @@ const layoutSchema = z.record(z.string(), z.string());
 export const createSnapshotMismatchError = (snapshot: string, edits: readonly string[]): RefusedError =>
   new RefusedError(
     `cannot restore snapshot ${snapshot}, because the lab has changed since it was saved`,
-    `to restore it, edit lab.yaml (${edits.join(', ')}), apply it with lab down && lab up, then repeat this command`,
+    advise(
+      `to restore it, edit lab.yaml (${edits.join(', ')}), apply it with `,
+      labRestart,
+      ', then repeat this command',
+    ),
   );
 
 /**

@@ -1,6 +1,7 @@
 import { wait } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import type { HostReaders, WaitPolicy, Task } from '../model/step.ts';
+import type { Hint } from '../model/hint.ts';
 
 /**
  * Creates a task.
@@ -11,7 +12,7 @@ export const task = (options: Omit<Task, 'plan'>, plan: Task['plan']): Task => (
 /** A problem that lab cannot fix, with a hint for the user. */
 export interface UnmetRequirement {
   readonly message: string;
-  readonly hint: string;
+  readonly hint: Hint;
 }
 
 /**

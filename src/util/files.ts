@@ -1,6 +1,7 @@
 import { FileReadError } from '../model/errors.ts';
 import type { FileStat } from '../model/host.ts';
 import { quoteShellWord } from '../model/quote.ts';
+import { advise, verbatim } from '../model/hint.ts';
 
 /* Helpers shared by all file readers. */
 
@@ -24,7 +25,10 @@ export function assertWithinReadLimit(
   removeCommand = `rm ${quoteShellWord(path)}`,
 ): void {
   if (bytes.length < maxReadBytes) return;
-  const hint = `the file is unexpectedly large; if it is safe to delete, run this on ${host}: ${removeCommand}`;
+  const hint = advise(
+    `the file is unexpectedly large; if it is safe to delete, run this on ${host}: `,
+    verbatim(removeCommand),
+  );
   throw new FileReadError(host, path, `the file is larger than ${maxFileMiB} MiB`, hint);
 }
 

@@ -6,6 +6,7 @@ import {
   InterruptedError,
 } from '../model/errors.ts';
 import type { Argv, Host, CommandOutcome, CommandResult, HostReader, CommandOptions } from '../model/host.ts';
+import type { Hint } from '../model/hint.ts';
 
 /**
  * Returns the result of a command that exited, whatever its exit code.
@@ -37,7 +38,7 @@ export function assertSucceeded(
   host: string,
   result: CommandResult,
   description?: string,
-  explain?: (result: CommandResult) => string | undefined,
+  explain?: (result: CommandResult) => Hint | undefined,
 ): CommandResult {
   if (result.code === 0) return result;
   throw new CommandFailedError({ ...toFailure(host, result, description), code: result.code, hint: explain?.(result) });

@@ -2,6 +2,7 @@ import type { EventEmitter } from 'node:events';
 import { Readable, type Stream, Writable } from 'node:stream';
 import type { Command } from 'commander';
 import { vi } from 'vitest';
+import { setHintSelection } from '../../src/cli/invocation.ts';
 import { main, buildCliProgram } from '../../src/cli/main.ts';
 import { readProgressLine } from '../../src/cli/progress-line.ts';
 import { type CliResult, createTestEnvironment } from './process.ts';
@@ -44,6 +45,7 @@ async function callNow(args: readonly string[], { cwd, ...variables }: RunEnviro
   } finally {
     for (const spy of spies) spy.mockRestore();
     process.exitCode = undefined;
+    setHintSelection({});
     process.argv = before.argv;
     process.umask(before.umask);
     setEnvironment(before.env);

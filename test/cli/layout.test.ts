@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { wrapMessage } from '../../src/cli/layout.ts';
+import { advise, verbatim } from '../../src/model/hint.ts';
 
 const terminal = { isTTY: true, columns: 40 };
 const longCommand = "lab ssh molly -- 'echo complete > /var/lib/cluster-lab/bootstrap'";
@@ -10,19 +11,28 @@ test('an error wraps between words', () => {
   );
 });
 
-test.each(['run', 'run this on dom0', 'use', 'put this line in lab.yaml'])(
-  'what follows "%s:" stays in one piece, on a line of its own if necessary',
-  (words) => {
-    expect(wrapMessage(`  to skip, ${words}: ${longCommand}`, terminal)).toBe(
-      `  to skip, ${words}:\n    ${longCommand}`,
-    );
-  },
-);
+test('a command stays in one piece, on a line of its own if necessary', () => {
+  expect(wrapMessage(advise('  to skip, run: ', verbatim(longCommand)), terminal)).toBe(
+    `  to skip, run:\n    ${longCommand}`,
+  );
+});
 
 test('a short command stays after its introduction', () => {
-  expect(wrapMessage('  to apply the steps that are still missing, run: lab up', terminal)).toBe(
+  expect(wrapMessage(advise('  to apply the steps that are still missing, run: ', verbatim('lab up')), terminal)).toBe(
     '  to apply the steps that are still\n  missing, run: lab up',
   );
+});
+
+test('prose never follows a command that has a line of its own', () => {
+  const hint = advise('to start all of the guests again, run: ', verbatim('xl create a'), '; or wait');
+
+  expect(wrapMessage(hint, terminal)).toBe('to start all of the guests again, run:\n    xl create a;\n  or wait');
+});
+
+test('a line with a secret is not wrapped, which could hide what marks the secret', () => {
+  const line = 'the command failed: mysql --host db --password hunter2-hunter2 --batch';
+
+  expect(wrapMessage(line, terminal)).toBe(line);
 });
 
 test('indented lines and piped output are not wrapped', () => {

@@ -18,6 +18,7 @@ import {
   createUniformRun,
 } from './sample-runs.ts';
 import { createOutputCollector } from './screen.ts';
+import { labCommand } from '../../src/model/hint.ts';
 
 const digest = createHash('sha256').update(SECRET).digest('hex');
 
@@ -29,7 +30,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const defaultOptions = { json: false, tty: false, colours: false, resume: 'lab up --file x.yaml' };
+const defaultOptions = { json: false, tty: false, colours: false, resume: labCommand('up', '--file', 'x.yaml') };
 
 async function renderPlain(events: readonly EngineEvent[], colours = false) {
   const [stdout, stderr] = [createOutputCollector(), createOutputCollector()];

@@ -14,13 +14,14 @@ import {
   createUniformRun,
 } from './sample-runs.ts';
 import { createTestTerminal } from './screen.ts';
+import { labUp } from '../../src/model/hint.ts';
 
 const waitOptions = { timeout: 20_000 };
 
 function createTerminalReporter(columns = 80, rows = 24) {
   const screen = createTestTerminal(columns, rows);
   const { stream } = screen;
-  const options = { json: false, tty: true, colours: true, resume: 'lab up' };
+  const options = { json: false, tty: true, colours: true, resume: labUp };
   return { ...screen, reporter: createRunReporter({ ...options, stdout: stream, stderr: stream }) };
 }
 

@@ -77,7 +77,7 @@ test("an image needs its fence agent and the agent's dependencies", () => {
 });
 
 test('an unknown distribution gets a line for each family', () => {
-  expect(checkImage('', 'example', basePrograms)?.hint.match(/RUN \S+/g)).toEqual([
+  expect(String(checkImage('', 'example', basePrograms)?.hint).match(/RUN \S+/g)).toEqual([
     'RUN apt-get',
     'RUN dnf',
     'RUN zypper',

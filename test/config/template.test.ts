@@ -11,7 +11,8 @@ it('the default answers produce examples/lab.yaml and the default lab', () => {
   expect(renderInitialLabYaml(DEFAULT_INIT_ANSWERS)).toBe(readFileSync('examples/lab.yaml', 'utf8'));
   // Ignore the source text that a lab retains.
   const { source: _, ...resolved } = parseLab(renderInitialLabYaml(DEFAULT_INIT_ANSWERS), 'lab.yaml');
-  expect({ ...resolved, source: parseLab(...DEFAULT_LAB_SOURCE).source }).toEqual(parseLab(...DEFAULT_LAB_SOURCE));
+  const defaultLab = parseLab(...DEFAULT_LAB_SOURCE);
+  expect({ ...resolved, source: defaultLab.source, getFile: defaultLab.getFile }).toEqual(defaultLab);
 });
 
 it('the template reflects the answers', () => {

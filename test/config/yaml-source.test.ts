@@ -3,6 +3,7 @@ import { formatPatchedYamlLines, parseForEditing } from '../../src/config/config
 import { parseYamlSource } from '../../src/config/yaml-source.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { redactSecrets } from '../../src/model/redact.ts';
+import { createWrittenLab } from '../written-lab.ts';
 
 const parse = (text: string) => parseLab(text, 'lab.yaml');
 const spellings = ['00123', '0x1F', '0o17', '2.10', '1e3', '+5', '-0', '.inf', '.NaN', '12345678901234567890'];
@@ -50,7 +51,7 @@ describe('values are taken as typed', () => {
   test('in a line that lab suggests', () => {
     const source = 'fencing: { options: { login: 00123 } }';
 
-    expect(formatPatchedYamlLines({ source }, { fencing: { port: 7 } })).toEqual([
+    expect(formatPatchedYamlLines(createWrittenLab(source), { fencing: { port: 7 } })).toEqual([
       'fencing: { options: { login: "00123" }, port: 7 }',
     ]);
   });

@@ -3,6 +3,7 @@ import type { Finding } from '../../src/drivers/checks/check.ts';
 import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import type { Host, HostPool } from '../../src/model/host.ts';
 import { lab as debianLab, type TestWorld } from '../simulator/world.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 /** Overrides for one simulated host: stdout by command prefix, and file contents by path. */
 export interface HostStubs {
@@ -47,8 +48,8 @@ export async function diagnoseWorld(
   stubs: Readonly<Record<string, HostStubs>> = {},
   lab = worldLab,
 ) {
-  const findings = await collectDoctorFindings({ lab, hosts: stubHostResponses(hosts, stubs) });
-  const diagnosis = diagnoseFindings(findings);
+  const findings = formatHints(await collectDoctorFindings({ lab, hosts: stubHostResponses(hosts, stubs) }));
+  const diagnosis = formatHints(diagnoseFindings(findings));
   return { findings, diagnosis, cause: diagnosis.cause?.name };
 }
 

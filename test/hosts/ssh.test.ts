@@ -13,7 +13,7 @@ Host key for 192.168.77.11 has changed and you have requested strict checking.
 Host key verification failed.`;
   const error = createSshError('molly', stderr, 255);
   expect(error).toBeInstanceOf(UnreachableError);
-  expect(error.explain(String)).toMatch(/molly: its SSH host key has changed.*\n.*run: lab down && lab up$/);
+  expect(String(error.explain())).toMatch(/molly: its SSH host key has changed.*\n.*run: lab down && lab up$/);
 });
 
 test.each([

@@ -5,12 +5,13 @@ import type { EngineEvent, StepEvent } from '../../src/model/event.ts';
 import type { HostPool } from '../../src/model/host.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import { snapshotTree } from '../cli/process.ts';
+import { type Formatted, formatHints } from '../../src/model/hint.ts';
 
 /** A journal that records nothing, so results depend only on the simulated world. */
 const journal = { add: async () => {}, evidence: async () => undefined } as unknown as Journal;
 
 export interface TestRunResult {
-  readonly steps: readonly StepEvent[];
+  readonly steps: readonly Formatted<StepEvent>[];
   /** One `id: message` entry per failed step. */
   readonly failed: readonly string[];
 }
@@ -24,9 +25,9 @@ export async function runTestChapters(
   chapters: readonly Chapter[],
   { dry = false, ...prompts }: { dry?: boolean } & Pick<EngineOptions, 'approveOverwrite' | 'approveDestructive'> = {},
 ): Promise<TestRunResult> {
-  const steps: StepEvent[] = [];
+  const steps: Formatted<StepEvent>[] = [];
   const emit = (event: EngineEvent) => {
-    if (event.event === 'step') steps.push(event);
+    if (event.event === 'step') steps.push(formatHints(event));
   };
   const options = { lab: 'lolcats', where: 'simulated', chapters, hosts, journal, evidenceStore: journal, emit };
   await (dry ? executeDryRun : executeRun)({ ...options, timeoutScale: async () => 1, pause: 5, ...prompts });

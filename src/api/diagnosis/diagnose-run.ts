@@ -16,6 +16,7 @@ import { getDrivers } from '../../drivers/index.ts';
 import type { StallOptions } from '../../engine/stalls.ts';
 import type { HostName } from '../../model/host.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labCommand, type Hint } from '../../model/hint.ts';
 
 /**
  * Checks from the host that a guest is running and responsive, before logging in. Does nothing for a host's name.
@@ -67,7 +68,7 @@ const involvesGuest = ({ guests }: Lab, { on, provides = [] }: Step<Task>) =>
 export async function explainStepFailure(
   context: Pick<LabContext, 'lab' | 'hosts'>,
   step: Step,
-): Promise<string | undefined> {
+): Promise<Hint | undefined> {
   if ('plan' in step && !involvesGuest(context.lab, step)) return undefined;
   return describeOomKills(await listOutOfMemoryGuests(context));
 }
@@ -112,7 +113,9 @@ export async function addRootCauseToEvidence(
     ...evidence,
     layer,
     message: `${cause.message} (${cause.name}); the fence test reported: ${evidence.message}`,
-    hint:
-      formatFixHint(cause.fix) + (cause.fix.change ? '\nto apply this fix automatically, run: lab doctor --fix' : ''),
+    hint: advise(
+      formatFixHint(cause.fix),
+      cause.fix.change ? advise('\nto apply this fix automatically, run: ', labCommand('doctor', '--fix')) : '',
+    ),
   };
 }

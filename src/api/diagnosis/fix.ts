@@ -2,6 +2,7 @@ import { wait } from '../../model/change.ts';
 import type { Chapter, Task } from '../../model/step.ts';
 import { singleStepChapter } from '../../steps/chapter.ts';
 import type { Cause, DoctorCheck } from '../../drivers/checks/check.ts';
+import { advise, verbatim, formatHint } from '../../model/hint.ts';
 
 /** A guest may need this long to boot on a machine without KVM. */
 const timeoutMs = 240_000;
@@ -13,10 +14,10 @@ export function doctorFixChapter(checks: readonly DoctorCheck[], layer: string, 
   const findCheck = (name: string | undefined) => checks.find((candidate) => candidate.layer === name);
   const check = findCheck(layer);
   const fixTask: Task = {
-    title: `Fix ${cause.name}: ${message}`,
+    title: `Fix ${cause.name}: ${formatHint(message)}`,
     // The `path` layer has no read-only check: it is tested by sending a fence request.
     once: check ? undefined : true,
-    waitPolicy: { timeoutMs, hint: `to apply the fix manually, run this on ${where}: ${command}` },
+    waitPolicy: { timeoutMs, hint: advise(`to apply the fix manually, run this on ${where}: `, verbatim(command)) },
     async plan(readers) {
       const finding = await check?.run(readers);
       if (!finding) return [change];

@@ -17,8 +17,8 @@ import { assertDefined } from '../../util/assert-defined.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { listLabEdits } from '../../labs/applied-lab.ts';
 import { type CommonRunOptions, runChapters } from '../run-chapters.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labCommand, labRestart, labUp, chainCommands, labCommandWith } from '../../model/hint.ts';
 
 /**
  * Decides whether the edits to lab.yaml can be applied. The dry run and the real run both call this before planning,
@@ -54,7 +54,7 @@ export async function assertEditsApplicable(
   });
   const chapter = singleStepChapter(preflightChapterId, 'Edits to lab.yaml', lab.firstHost.name, 'edits', check);
   // A refusal runs on its own, so that it is reported like any other failed step, and nothing else is planned.
-  if (obstacles.length > 0) await runChapters(context, [chapter], { ...options, command: 'lab up' });
+  if (obstacles.length > 0) await runChapters(context, [chapter], { ...options, command: labUp });
   return [chapter];
 }
 
@@ -96,7 +96,7 @@ async function readGuestStates({ lab, hosts, place }: LabContext, applied: Lab):
 function createRestartError(edits: readonly string[]): RestartRequiredError {
   return new RestartRequiredError(
     ['lab.yaml has edits that cannot be applied while the guests are running:', ...edits].join('\n  '),
-    'revert the edits, or apply them by running: lab down && lab up',
+    advise('revert the edits, or apply them by running: ', labRestart),
   );
 }
 
@@ -107,10 +107,12 @@ function createRebuildError({ session, lab, place }: LabContext, edits: readonly
   const hypervisor = ownsHosts && !lab.getFile().config.hypervisor ? lab.hypervisor : session.hypervisor;
   const hosts = ownsHosts && lab.hosts.length > 1 ? lab.hosts.length : undefined;
   const file = session.name === undefined ? session.file : session.chosen.file;
-  const destroy = appendLabSelectionFlags('lab destroy', { ...session, hosts: undefined });
-  const up = appendLabSelectionFlags('lab up', { ...session, file, host, name, hypervisor, hosts });
+  const up = labCommandWith({ ...(!session.cookbook && { file, name, host, hypervisor }), hosts }, 'up');
   return new RefusedError(
     ['lab.yaml has edits that cannot be applied to the existing lab:', ...edits].join('\n  '),
-    `revert the edits, or delete the lab with all its data and recreate it by running: ${destroy} && ${up}`,
+    advise(
+      'revert the edits, or delete the lab with all its data and recreate it by running: ',
+      chainCommands(labCommand('destroy'), up),
+    ),
   );
 }

@@ -8,9 +8,8 @@ import { hasImageData } from '../../facts/image-data.ts';
 import { formatCookbookCopyCommand } from '../../labs/cookbook.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
 import { InvalidInputError, readIfReachable } from '../../model/errors.ts';
-import { quoteShellWord } from '../../model/quote.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, verbatim, type Hint, labCommandWith, joinHints } from '../../model/hint.ts';
 
 type SelectedContext = Pick<LabContext, 'lab' | 'session'>;
 
@@ -37,7 +36,7 @@ export class MissingSettingsError extends InvalidInputError {
     const message = missing.needsInstallMethod
       ? `${name} uses xm, so the guests need RHEL 5; specify where to install it from`
       : `${lab.network.bridge} on ${name} is not in the lab's subnet, ${lab.network.subnet}`;
-    super([{ place: { file }, message, hint: formatHint({ lab, session }, missing) }]);
+    super([{ place: { file }, message, hint: suggestSettings({ lab, session }, missing) }]);
     this.context = { lab, session };
     this.missing = missing;
   }
@@ -49,12 +48,12 @@ export const buildLanPatch = (lab: Lab, subnet: string): ConfigPatch =>
 
 const formatLines = (lines: readonly string[]) => lines.map((line) => `  ${line}`);
 
-function formatCookbookSteps(lab: Lab, { needsInstallMethod, lanSubnet }: MissingSettings): readonly string[] {
+function formatCookbookSteps(lab: Lab, { needsInstallMethod, lanSubnet }: MissingSettings): readonly Hint[] {
   const lanLines = lanSubnet === undefined ? [] : formatPatchedYamlLines(lab, buildLanPatch(lab, lanSubnet));
   const replaceUrls =
     'in lab.yaml, replace the two URLs under image.install with those of your installation tree and kickstart file';
   return [
-    `to copy the cookbook's settings, run: ${formatCookbookCopyCommand()}`,
+    advise("to copy the cookbook's settings, run: ", verbatim(formatCookbookCopyCommand())),
     ...(needsInstallMethod ? [replaceUrls] : []),
     ...(lanLines.length > 0 ? ['in lab.yaml, replace the network line with:', ...formatLines(lanLines)] : []),
   ];
@@ -72,16 +71,20 @@ function formatLinesToAdd({ lab, session }: SelectedContext, missing: MissingSet
   return [`put ${all.length > 1 ? 'these lines' : 'this line'} in lab.yaml${urls}:`, ...formatLines(all)];
 }
 
-function formatHint({ lab, session }: SelectedContext, missing: MissingSettings): string {
+function suggestSettings({ lab, session }: SelectedContext, missing: MissingSettings): Hint {
   const { cookbook, host, adopt = [] } = session;
-  const command = ['lab up', ...adopt.map((name) => `--adopt ${quoteShellWord(name)}`)].join(' ');
+  // The user now has a lab.yaml instead of --cookbook.
+  const command = labCommandWith({ cookbook: undefined }, 'up', ...adopt.flatMap((name) => ['--adopt', name]));
   const useInstalled = `if RHEL 5 is already installed in ${lab.image.path}, set image.install to "none" instead`;
-  return [
-    ...(missing.lanSubnet === undefined ? [] : [describeLanUse(lab.network, missing.lanSubnet)]),
-    ...(cookbook ? formatCookbookSteps(lab, missing) : formatLinesToAdd({ lab, session }, missing)),
-    ...(missing.needsInstallMethod ? [useInstalled] : []),
-    `then run: ${appendLabSelectionFlags(command, cookbook ? { host } : session)}`,
-  ].join('\n  ');
+  return joinHints(
+    [
+      ...(missing.lanSubnet === undefined ? [] : [describeLanUse(lab.network, missing.lanSubnet)]),
+      ...(cookbook ? formatCookbookSteps(lab, missing) : formatLinesToAdd({ lab, session }, missing)),
+      ...(missing.needsInstallMethod ? [useInstalled] : []),
+      advise('then run: ', command),
+    ],
+    '\n  ',
+  );
 }
 
 /** Whether a real dom0 would install from the cookbook's example URL, which works only in the simulator. */

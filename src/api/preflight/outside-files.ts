@@ -7,11 +7,11 @@ import { type SelectedLab, getLabFilePath } from '../../labs/find-lab.ts';
 import { approvalsFilePath } from '../../labs/registry.ts';
 import { getSshLogin, parseHostLocation, formatLabLocation } from '../../labs/host-location.ts';
 import { createDirectory } from '../../util/create-directory.ts';
-import { quoteShellWord } from '../../model/quote.ts';
 import { confirmOrThrow } from '../../labs/confirm.ts';
-import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelectionFlags } from '../../labs/session.ts';
+import { emitSessionEvent, type Question, type ResolvedSession } from '../../labs/session.ts';
 import { listLocalPaths } from '../../config/local-paths.ts';
 import type { ApprovalOptions } from '../../labs/context.ts';
+import { labUpAdopting } from '../../model/hint.ts';
 
 /*
  * lab.yaml may be untrusted, and a command in a guest can exfiltrate anything the guest can read. Files outside the
@@ -98,13 +98,12 @@ export async function requestApproval(
   prompt: Pick<Question, 'details' | 'text'>,
   { yes = false, dryRun = false }: ApprovalOptions,
 ): Promise<void> {
-  const adoptFlags = (session.adopt ?? []).flatMap((name) => ['--adopt', quoteShellWord(name)]);
   const question: Question = {
     about: 'outside-files',
     ...prompt,
     cause: getLabFilePath(session.chosen),
     // Not every command accepts --yes, so suggest one that does.
-    approveWith: appendLabSelectionFlags(['lab up', ...adoptFlags, '--yes'].join(' '), session),
+    approveWith: labUpAdopting(session.adopt, '--yes'),
   };
   if (yes || dryRun) emitSessionEvent(session, { event: 'unasked', question });
   else await confirmOrThrow(session, question);

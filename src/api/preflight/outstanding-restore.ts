@@ -3,9 +3,8 @@ import { decodeText } from '../../model/change.ts';
 import { readIfReachable, RefusedError } from '../../model/errors.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import { listLockKeys, readLockHolders } from '../../labs/lab-lock.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
-import type { LabSelector } from '../../labs/find-lab.ts';
+import { advise, labCommand, joinHints } from '../../model/hint.ts';
 
 /*
  * An experiment that saves the user's state in a snapshot records on the host that it owes a restore. If the record
@@ -60,14 +59,17 @@ export async function readOutstandingRestore(context: LabContext): Promise<Outst
 }
 
 /** Describes an outstanding restore, and both ways to settle it. */
-export function describeOutstandingRestore({ snapshot, command }: OutstandingRestore, session: LabSelector) {
-  const format = (verb: string) => appendLabSelectionFlags(`lab snapshot ${verb} ${snapshot}`, session);
+export function describeOutstandingRestore({ snapshot, command }: OutstandingRestore) {
+  const format = (verb: string) => labCommand('snapshot', verb, snapshot);
   return {
     message: `a restore is outstanding: ${command} ended without undoing its changes to the guests`,
-    hint: [
-      `to return to the state from before it, run: ${format('restore')}`,
-      `to keep the current state instead, run: ${format('delete')}`,
-    ].join('\n  '),
+    hint: joinHints(
+      [
+        advise('to return to the state from before it, run: ', format('restore')),
+        advise('to keep the current state instead, run: ', format('delete')),
+      ],
+      '\n  ',
+    ),
   };
 }
 
@@ -75,7 +77,7 @@ export function describeOutstandingRestore({ snapshot, command }: OutstandingRes
 export async function findOutstandingRestoreError(context: LabContext): Promise<OutstandingRestoreError | undefined> {
   const outstanding = await readOutstandingRestore(context);
   if (!outstanding) return undefined;
-  const { message, hint } = describeOutstandingRestore(outstanding, context.session);
+  const { message, hint } = describeOutstandingRestore(outstanding);
   return new OutstandingRestoreError(message, hint);
 }
 

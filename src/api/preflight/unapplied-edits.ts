@@ -2,8 +2,8 @@ import { getLabLayout, listLayoutEdits } from '../../config/layout.ts';
 import { RefusedError } from '../../model/errors.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import { listLabEdits } from '../../labs/applied-lab.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labRestart, labUp } from '../../model/hint.ts';
 
 /**
  * Checks that the host has the guests, addresses and fencing that lab.yaml describes. Commands that start guests
@@ -11,7 +11,7 @@ import type { LabContext } from '../../labs/context.ts';
  * @param action - what the command does, such as `save a snapshot`
  * @throws RefusedError
  */
-export function assertLayoutApplied({ lab, getAppliedLab, session }: LabContext, action: string): void {
+export function assertLayoutApplied({ lab, getAppliedLab }: LabContext, action: string): void {
   const applied = getAppliedLab();
   const edits = new Set([
     ...lab.guests.flatMap(({ name }) => (lab.existing.includes(name) ? [] : `add guests.${name}`)),
@@ -20,9 +20,8 @@ export function assertLayoutApplied({ lab, getAppliedLab, session }: LabContext,
   ]);
   if (edits.size === 0) return;
   const needsRestart = applied && listLabEdits(applied, lab).some(({ effect }) => effect === 'restart');
-  const commands = needsRestart ? ['lab down', 'lab up'] : ['lab up'];
   throw new RefusedError(
     `cannot ${action} until the lab matches lab.yaml; lab up has yet to ${joinWithAnd([...edits])}`,
-    `to apply lab.yaml, run: ${commands.map((command) => appendLabSelectionFlags(command, session)).join(' && ')}`,
+    advise('to apply lab.yaml, run: ', needsRestart ? labRestart : labUp),
   );
 }

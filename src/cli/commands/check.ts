@@ -1,9 +1,6 @@
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { runLabCheck } from '../../experiment/check/run-check.ts';
 import { agentScenarios, risksScenarioName } from '../../experiment/check/scenarios/all.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
-import { quoteArgv } from '../../model/quote.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import {
   parsePositiveInteger,
   createJsonOption,
@@ -18,6 +15,8 @@ import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { clusterScenarios } from '../../experiment/check/scenarios/cluster.ts';
 import { serviceScenarios } from '../../experiment/check/scenarios/service.ts';
 import { agentScenarioGroupName } from '../../experiment/history/scenario-names.ts';
+import { labCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 interface Options extends CommonCliOptions, ClientOptions {
   readonly only?: readonly string[];
@@ -69,14 +68,12 @@ Exit codes: 0 no scenario failed (warnings are allowed); 1 a scenario failed or 
   .action(async (resources: readonly string[], options: Options) => {
     // Reserve stdout for the results.
     const session = createTerminalSession({ ...options, json: false, mayBeNew: true }, { steps: process.stderr });
-    const formatCommand = (text: string) =>
-      localizeCommands(appendLabSelectionFlags([text, quoteArgv(toClientCliArgs(options))].join(' ').trim(), options));
+    const formatCheckCommand = (args: readonly string[]) =>
+      formatCliHint(labCommand('check', ...args, ...toClientCliArgs(options)));
     const only = options.only ? ['--only', options.only.join(',')] : [];
-    const rerunCommand = formatCommand(
-      quoteArgv(['lab', 'check', ...resources, ...only, ...(options.on ? ['--on', options.on] : [])]),
-    );
+    const rerunCommand = formatCheckCommand([...resources, ...only, ...(options.on ? ['--on', options.on] : [])]);
     const view = options.json ? createJsonCheckView() : createTextCheckView();
-    const checkOptions = { ...options, ...view, resources, localizeCommands: formatCommand, command: rerunCommand };
+    const checkOptions = { ...options, ...view, resources, formatCheckCommand, command: rerunCommand };
     const running = session.runInterruptibly(() => runLabCheck(session, checkOptions));
     const outcome = await saveLogsOnStartFailure(session, running);
     view.onEnd(outcome);

@@ -1,16 +1,16 @@
 import { runDoctor } from '../../api/doctor.ts';
 import type { DoctorReport } from '../../api/diagnosis/run-checks.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { type Finding, formatFixCommand } from '../../drivers/checks/check.ts';
 import type { BasicChange } from '../../model/change.ts';
 import { toPlainText } from '../../util/text.ts';
 import { toChangeRecord } from '../../formats/change-output.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { type TextStyler, createStyler } from '../reporters/format.ts';
 import { createTerminalSession } from '../session.ts';
 import { supportsColour, createColourStream } from '../terminal.ts';
 import { wrapToTerminal } from '../layout.ts';
+import { labCommand } from '../../model/hint.ts';
+import { formatCliHint, formatJsonLine } from '../invocation.ts';
 
 export const command = createLabCliCommand(`
 Checks fencing layer by layer, identifies the root cause of a failure and suggests a fix.
@@ -43,7 +43,7 @@ function formatJsonReport({ findings, diagnosis: { cause, layer, message, health
   // A change may contain a secret file. `toChangeRecord` exposes only its digest.
   const replacer = (key: string, value: unknown) =>
     key === 'change' && value ? toChangeRecord(value as BasicChange) : value;
-  return lines.map((line) => `${JSON.stringify(line, replacer)}\n`).join('');
+  return lines.map((line) => formatJsonLine(line, replacer)).join('');
 }
 
 function formatTextReport({ lab, where, findings, diagnosis }: DoctorReport, options: DoctorOptions): string {
@@ -59,15 +59,12 @@ function formatTextReport({ lab, where, findings, diagnosis }: DoctorReport, opt
       : paint(healthy ? 'green' : 'yellow', message),
     ...(cause
       ? [
-          `fix:   ${localizeCommands(cause.fix.message)}`,
-          `       ${toPlainText(localizeCommands(formatFixCommand(cause.fix)))}`,
+          `fix:   ${formatCliHint(cause.fix.message)}`,
+          `       ${toPlainText(formatCliHint(formatFixCommand(cause.fix)))}`,
         ]
       : []),
     ...(cause && !options.fix && (cause.fix.change || cause.fix.chapters)
-      ? [
-          '       to apply this fix automatically, run: ' +
-            localizeCommands(appendLabSelectionFlags('lab doctor --fix', options)),
-        ]
+      ? [`       to apply this fix automatically, run: ${formatCliHint(labCommand('doctor', '--fix'))}`]
       : []),
   ];
   return `${lines.join('\n')}\n`;

@@ -1,9 +1,6 @@
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { FaultCommandArgs } from '../../experiment/run/run-fault-test.ts';
-import { quoteArgv } from '../../model/quote.ts';
 import { pluralize, formatElapsed } from '../../util/text.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import {
   parsePositiveInteger,
   createLabCliCommand,
@@ -18,6 +15,8 @@ import { wrapToTerminal } from '../layout.ts';
 import { findTestDirectory } from '../test-directory.ts';
 import type { FaultSequenceResult } from '../../experiment/random-faults/fault-sequence.ts';
 import { summarizeFigures } from '../../experiment/report/wording/figures.ts';
+import { labCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 interface Options extends CommonCliOptions, ClientOptions {
   readonly seed: number;
@@ -72,15 +71,14 @@ Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input;
     const { replayFaults } = await import('../../experiment/random-faults/random-faults.ts');
     const options = invoked.optsWithGlobals();
     const session = createTerminalSession(options);
-    const command = formatRerunCommand(['replay', ...toClientCliArgs(options), ...faults], options);
+    const command = formatRerunCommand(['replay', ...toClientCliArgs(options), ...faults]);
     const verdict = await session.runInterruptibly(() =>
       replayFaults(session, faults, { ...options, command, onLine }),
     );
     printVerdict(verdict);
   });
 
-const formatRerunCommand = (words: readonly string[], options: Options) =>
-  localizeCommands(appendLabSelectionFlags(`lab fault ${quoteArgv(words)}`, options));
+const formatRerunCommand = (words: readonly string[]) => formatCliHint(labCommand('fault', ...words));
 
 function onLine(text: string, ms: number): void {
   waitProgressLine.setActivity(`last event: ${text}`);
@@ -114,10 +112,13 @@ async function run(options: Options): Promise<void> {
     ...(options.faults === undefined ? [] : ['--faults', String(options.faults)]),
     ...(options.for === undefined ? [] : ['--for', `${options.for / 1000}s`]),
   ];
-  const command = formatRerunCommand(
-    ['random', ...toClientCliArgs(options), ...lengthArgs, '--seed', String(options.seed)],
-    options,
-  );
+  const command = formatRerunCommand([
+    'random',
+    ...toClientCliArgs(options),
+    ...lengthArgs,
+    '--seed',
+    String(options.seed),
+  ]);
   const onShrinkStart = () =>
     print('', 'searching for a minimal fault sequence that reproduces the failure; press Ctrl-C to stop');
   const onShrinkAttempt = (series: readonly FaultCommandArgs[], hasFailed: boolean) =>
@@ -127,7 +128,5 @@ async function run(options: Options): Promise<void> {
   const shortest = await session.runInterruptibly(() => runRandomFaults(session, runOptions));
   if (!shortest) return;
   print('', `minimal failing sequence: ${formatSequence(shortest.sequence)}`);
-  process.stdout.write(
-    `        rerun: ${localizeCommands(appendLabSelectionFlags(quoteArgv(['lab', 'test', shortest.test]), options))}\n`,
-  );
+  process.stdout.write(`        rerun: ${formatCliHint(labCommand('test', shortest.test))}\n`);
 }

@@ -4,11 +4,11 @@ import type { CommonRunOptions } from '../../api/run-chapters.ts';
 import { isLiveFenceTestRequested, type FenceScenarioOptions } from '../../experiment/fence-tests/select-scenario.ts';
 import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-tests/run-fence-test.ts';
 import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';
-import { quoteArgv } from '../../model/quote.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { createFullPlanOption, createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { wrapToTerminal } from '../layout.ts';
+import { otherLabCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 export const command = createLabCliCommand(`
 By default, no node is fenced: each guest only sends a no-op request to the fence daemon.
@@ -39,7 +39,7 @@ Examples:
     const session = createTerminalSession(options);
     if (!isLiveFenceTestRequested(options)) return runNoOpFenceTest(session, options);
     const onApproved = () => options.json ?? process.stdout.write('Checking that the lab is fully provisioned\n');
-    const rerunCommand = localizeCommands(`lab ${quoteArgv(process.argv.slice(2))}`);
+    const rerunCommand = formatCliHint(otherLabCommand(...process.argv.slice(2)));
     const summary = await runLiveFenceTest(session, { ...options, command: rerunCommand, onApproved });
     if (!summary) return;
     process.stdout.write(

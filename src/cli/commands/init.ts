@@ -4,15 +4,15 @@ import { basename } from 'node:path';
 import { Command, Option } from 'commander';
 import { InvalidInputError, invalidInput } from '../../model/errors.ts';
 import { parseLab } from '../../labs/parse-lab.ts';
-import { quoteShellWord } from '../../model/quote.ts';
 import { MAX_GUESTS, generateGuestNames } from '../../config/schema/guests.ts';
 import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/initial-lab-yaml.ts';
 import { listTemplateFiles, nameLabAfterDirectory, templates } from '../../config/templates.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import { wrapMessage } from '../layout.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { runPrompts } from '../prompts.ts';
 import { parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
+import { advise, labCommand, otherLabCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 const helpLines = [
   '',
@@ -47,7 +47,12 @@ export async function initLabFile({ template, yes = false, file }: InitOptions):
     throw invalidInput(
       'lab init',
       'cannot prompt without a terminal',
-      'to accept the defaults, run: lab init --yes\nto list the templates, run: lab init --help',
+      advise(
+        'to accept the defaults, run: ',
+        otherLabCommand('init', '--yes'),
+        '\nto list the templates, run: ',
+        otherLabCommand('init', '--help'),
+      ),
     );
   // Fail early, before the user has answered any prompts. The `wx` flag below is the authoritative check.
   if (existsSync(file))
@@ -56,10 +61,8 @@ export async function initLabFile({ template, yes = false, file }: InitOptions):
   const chosen = yes || file !== 'lab.yaml' ? undefined : await promptForTemplate();
   if (chosen !== undefined) return copyTemplate(chosen);
   await createFile(file, renderInitialLabYaml(yes ? DEFAULT_INIT_ANSWERS : await promptForAnswers()));
-  const option = file === 'lab.yaml' ? '' : ` --file ${quoteShellWord(file)}`;
-  process.stdout.write(
-    `Wrote ${file}. To preview the changes, run: ${localizeCommands(`lab up${option}`)} --dry-run\n`,
-  );
+  const preview = otherLabCommand('up', ...(file === 'lab.yaml' ? [] : ['--file', file]), '--dry-run');
+  process.stdout.write(formatCliHint(advise(`Wrote ${file}. To preview the changes, run: `, preview, '\n')));
 }
 
 /** Never replaces a file. A script is made executable, because some package managers drop that permission. */
@@ -84,8 +87,8 @@ async function copyTemplate(name: string): Promise<void> {
     const [path, text] = [basename(source), await readFile(source, 'utf8')];
     await createFile(path, path === 'lab.yaml' ? nameLabAfterDirectory(text, process.cwd()) : text);
   }
-  const hint = `To build the lab and test its failover, run: ${localizeCommands('lab check')}`;
-  process.stdout.write(wrapMessage(`Wrote ${joinWithAnd(names)}.\n${hint}\n`, process.stdout));
+  const hint = advise('To build the lab and test its failover, run: ', labCommand('check'));
+  process.stdout.write(wrapMessage(advise(`Wrote ${joinWithAnd(names)}.\n`, hint, '\n'), process.stdout));
 }
 
 const interruptedMessage = 'interrupted; nothing was written';

@@ -4,10 +4,11 @@ import { Command } from 'commander';
 import { type ListedLab, listLabs } from '../../labs/list.ts';
 import { findDefaultToolstackDriver } from '../../drivers/index.ts';
 import { pluralize, formatBytes, formatTable } from '../../util/text.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, type CommonCliOptions, createServerOption, type ServerOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { printMessage } from '../layout.ts';
+import { advise, labUp } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 export const command = new Command()
   .addHelpText(
@@ -28,13 +29,13 @@ Examples:
     for (const line of lines) process.stdout.write(`${line}\n`);
     const notes = [
       ...new Set(labs.flatMap(({ why }) => why ?? [])),
-      ...others.map(({ formatAccessHint }) => localizeCommands(formatAccessHint())),
+      ...others.map(({ formatAccessHint }) => formatAccessHint()),
     ];
     for (const note of notes) printMessage(note);
   });
 
 function formatLabTable(labs: readonly ListedLab[]): readonly string[] {
-  if (labs.length === 0) return [localizeCommands('no labs found; to create one, run: lab up')];
+  if (labs.length === 0) return [formatCliHint(advise('no labs found; to create one, run: ', labUp))];
   const rows = labs.map((lab) => {
     const { name, state, guests, hypervisor, owner, disk } = lab;
     const host = lab.simulated ? 'simulated (--cookbook)' : lab.host;

@@ -15,8 +15,8 @@ import {
 import { createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { createStdoutClosedSignal } from '../exit.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labSsh } from '../../model/hint.ts';
 
 interface Options extends CommonCliOptions {
   readonly all?: boolean;
@@ -46,7 +46,7 @@ export const command = addTtyOptions(createLabCliCommand(examples))
         throw invalidInput(
           'lab ssh',
           `${first} is simulated and has no shell`,
-          `to run a single command, use: ${appendLabSelectionFlags(`lab ssh ${first}`, options)} -- cat /etc/hosts`,
+          advise('to run a single command, use: ', labSsh(first, 'cat', '/etc/hosts')),
         );
       // A simulated guest has no terminal.
       const tty = options.tty ?? (hasRealGuests ? undefined : false);

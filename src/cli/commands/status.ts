@@ -1,4 +1,3 @@
-import { addLabSelectionFlags, appendLabSelectionFlags } from '../../labs/session.ts';
 import { describeOutstandingRestore } from '../../api/preflight/outstanding-restore.ts';
 import { describeActiveRun } from '../../api/run-chapters.ts';
 import { readLabStatus, type Status } from '../../api/status.ts';
@@ -7,10 +6,22 @@ import type { UnfinishedRun } from '../../engine/journal.ts';
 import { describeUnfinishedSave } from '../../facts/unfinished-save.ts';
 import type { Lab } from '../../config/lab.ts';
 import { wrapMessage } from '../layout.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
 import { formatTable, joinWithAnd } from '../../util/text.ts';
+import {
+  advise,
+  labCommand,
+  labUp,
+  verbatim,
+  type Hint,
+  labSsh,
+  otherLabCommand,
+  uniqueHints,
+  joinHints,
+  indentHint,
+} from '../../model/hint.ts';
+import { formatJsonLine } from '../invocation.ts';
 
 export const command = createLabCliCommand(
   '\nExits with 1 if the lab does not exist, or if a check or test has left its restore outstanding.',
@@ -18,13 +29,13 @@ export const command = createLabCliCommand(
   .addOption(createJsonOption())
   .action(async (options: CommonCliOptions) => {
     const { status, lab, exists } = await readLabStatus(createTerminalSession(options));
-    if (options.json) process.stdout.write(`${JSON.stringify(status)}\n`);
-    else process.stdout.write(wrapMessage(formatStatus(status, lab, options), process.stdout));
+    if (options.json) process.stdout.write(formatJsonLine(status));
+    else process.stdout.write(wrapMessage(formatStatus(status, lab), process.stdout));
     if ((!exists && !status.activeRun) || status.outstandingRestore) process.exitCode = 1;
   });
 
 /** Says if the cluster is unhealthy, and how to fix each problem. Omits the fixes during a fault or another run. */
-function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
+function formatRepairHints(status: Status, lab: Lab): readonly Hint[] {
   const { guests, problems = [], faults, activeRun, unfinished, restoring, saving } = status;
   if (status.outstandingRestore) return [];
   const verdict = status.healthy === false ? ['the cluster is not healthy'] : [];
@@ -32,10 +43,8 @@ function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions
   const offline = guests.filter(({ node }) => node === 'offline').map(({ name }) => name);
   // The other problems may only be consequences of a missing node.
   if (offline.length > 0 && isClusterManaged(lab))
-    return [
-      localizeCommands(`to bring ${joinWithAnd(offline)} online, run: ${appendLabSelectionFlags('lab up', selection)}`),
-    ];
-  const fixes = [...new Set(problems.flatMap(({ fix }) => fix ?? []))].map(localizeCommands);
+    return [advise(`to bring ${joinWithAnd(offline)} online, run: `, labUp)];
+  const fixes = uniqueHints(problems.flatMap(({ fix }) => fix ?? []));
   return [...verdict, ...fixes];
 }
 
@@ -48,8 +57,8 @@ function formatSharedFilesystem({ sharedFilesystem, guests }: Status): readonly 
   return [`shared filesystem: ${directory} (${type}) ${state}`];
 }
 
-function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): string {
-  const { where, dom0, unreachable = [], accelerator, emulationReason: why, guests } = status;
+function formatStatus(status: Status, lab: Lab): Hint {
+  const { where, dom0, unreachable = [], accelerator, emulationReason: reason, guests } = status;
   const { faults = [], warnings = [], exitReasons = {}, activeRun, unfinished, elsewhere } = status;
   if (dom0 === 'absent') return formatAbsent(status);
   const reachable = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
@@ -59,54 +68,50 @@ function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): st
   ];
   const isOff = dom0 === 'down' || guests.every(({ system }) => system === 'off');
   const kvmSuffix = accelerator ? '; guests use KVM' : '';
-  const reason = why && addLabSelectionFlags(why, selection);
-  const acceleration = reason ? `; guests are emulated because ${localizeCommands(reason)}` : kvmSuffix;
-  return [
-    ...faults.map(
-      (fault) =>
-        `fault: ${fault}; to clear it, run: ${localizeCommands(appendLabSelectionFlags('lab fault end', selection))}`,
-    ),
-    `${lab.name} on ${where}: ${states.join(', ')}${acceleration}`,
-    ...Object.entries(exitReasons).map(([host, message]) => `${host} exited: ${message.replaceAll('\n', '\n  ')}`),
-    ...(guests.length > 0 ? formatGuestTable(guests, lab) : []),
-    ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [formatCluster(status)] : []),
-    ...(isOff ? [] : formatSharedFilesystem(status)),
-    ...formatResources(status),
-    ...warnings.map((warning) => `warning: ${warning}`),
-    ...guests.flatMap(({ name, system }) => (system === 'degraded' ? formatDegraded(name, selection) : [])),
-    ...(isOff ? [] : formatRepairHints(status, lab, selection)),
-    ...(isOff && !activeRun
-      ? [localizeCommands(elsewhere ?? `to start the lab, run: ${appendLabSelectionFlags('lab up', selection)}`)]
-      : []),
-    ...(activeRun ? [describeActiveRun(activeRun)] : []),
-    ...(unfinished ? [formatUnfinished(unfinished)] : []),
-    ...formatUnfinishedSnapshot(status, selection),
-    ...formatOutstandingRestore(status, selection),
-    '',
-  ].join('\n');
+  const acceleration = reason ? advise('; guests are emulated because ', reason) : kvmSuffix;
+  return joinHints(
+    [
+      ...faults.map((fault) => advise(`fault: ${fault}; to clear it, run: `, labCommand('fault', 'end'))),
+      advise(`${lab.name} on ${where}: ${states.join(', ')}`, acceleration),
+      ...Object.entries(exitReasons).map(([host, message]) => advise(`${host} exited: `, indentHint(message, 2))),
+      ...(guests.length > 0 ? formatGuestTable(guests, lab) : []),
+      ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [formatCluster(status)] : []),
+      ...(isOff ? [] : formatSharedFilesystem(status)),
+      ...formatResources(status),
+      ...warnings.map((warning) => advise('warning: ', warning)),
+      ...guests.flatMap(({ name, system }) => (system === 'degraded' ? formatDegraded(name) : [])),
+      ...(isOff ? [] : formatRepairHints(status, lab)),
+      ...(isOff && !activeRun ? [elsewhere ?? advise('to start the lab, run: ', labUp)] : []),
+      ...(activeRun ? [describeActiveRun(activeRun)] : []),
+      ...(unfinished ? [formatUnfinished(unfinished)] : []),
+      ...formatUnfinishedSnapshot(status),
+      ...formatOutstandingRestore(status),
+      '',
+    ],
+    '\n',
+  );
 }
 
-function formatUnfinishedSnapshot({ restoring, saving }: Status, selection: CommonCliOptions): readonly string[] {
-  const up = localizeCommands(appendLabSelectionFlags('lab up', selection));
-  if (restoring) return [`snapshot "${restoring}" is only partially restored; to finish restoring it, run: ${up}`];
-  return saving ? [`${describeUnfinishedSave(saving)}; to resume them, run: ${up}`] : [];
+function formatUnfinishedSnapshot({ restoring, saving }: Status): readonly Hint[] {
+  if (restoring)
+    return [advise(`snapshot "${restoring}" is only partially restored; to finish restoring it, run: `, labUp)];
+  return saving ? [advise(`${describeUnfinishedSave(saving)}; to resume them, run: `, labUp)] : [];
 }
 
-function formatOutstandingRestore({ outstandingRestore }: Status, selection: CommonCliOptions): readonly string[] {
+function formatOutstandingRestore({ outstandingRestore }: Status): readonly Hint[] {
   if (!outstandingRestore) return [];
-  const { message, hint } = describeOutstandingRestore(outstandingRestore, selection);
-  return [message, `  ${localizeCommands(hint)}`];
+  const { message, hint } = describeOutstandingRestore(outstandingRestore);
+  return [message, advise('  ', hint)];
 }
 
-function formatDegraded(guest: string, selection: CommonCliOptions): string {
-  const login = localizeCommands(appendLabSelectionFlags(`lab ssh ${guest}`, selection));
-  return `${guest} has failed systemd units; to list them, run: ${login} -- systemctl --failed`;
+function formatDegraded(guest: string): Hint {
+  return advise(`${guest} has failed systemd units; to list them, run: `, labSsh(guest, 'systemctl', '--failed'));
 }
 
-function formatAbsent({ lab, where, activeRun, unfinished, elsewhere = '' }: Status): string {
+function formatAbsent({ lab, where, activeRun, unfinished, elsewhere = '' }: Status): Hint {
   if (activeRun) return `${lab} on ${where} does not exist yet\n${describeActiveRun(activeRun)}\n`;
-  const next = unfinished ? formatUnfinished(unfinished) : localizeCommands(elsewhere);
-  return `no lab named ${lab} found on ${where}\n  ${next}\n`;
+  const next = unfinished ? formatUnfinished(unfinished) : elsewhere;
+  return advise(`no lab named ${lab} found on ${where}\n  `, next, '\n');
 }
 
 function formatGuestTable(guests: Status['guests'], { hosts }: Lab): readonly string[] {
@@ -137,9 +142,11 @@ function formatResources({ resources = {} }: Status): readonly string[] {
   return placements.length > 0 ? [`resources: ${placements.join('; ')}`] : [];
 }
 
-function formatUnfinished({ command: interrupted, at, ids }: UnfinishedRun): string {
-  return (
-    `the last run (started at ${at}) was interrupted${ids.length > 0 ? ` at step ${ids.join(', ')}` : ''}; ` +
-    `to resume, run: ${localizeCommands(interrupted)}`
+function formatUnfinished({ command: interrupted, at, ids }: UnfinishedRun): Hint {
+  return advise(
+    `the last run (started at ${at}) was interrupted${ids.length > 0 ? ` at step ${ids.join(', ')}` : ''}; `,
+    'to resume, run: ',
+    // The journal has the whole command line, which starts with a plain `lab`.
+    verbatim(otherLabCommand(), interrupted.slice('lab'.length)),
   );
 }

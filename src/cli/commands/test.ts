@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { emitNotice, appendLabSelectionFlags } from '../../labs/session.ts';
+import { emitNotice } from '../../labs/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { ExperimentRunner } from '../../experiment/run/experiment.ts';
 import { recordExternalTest } from '../../experiment/test-runner/external-test.ts';
@@ -15,9 +15,7 @@ import {
   runTests,
   type TestRunnerOptions,
 } from '../../experiment/test-runner/run-tests.ts';
-import { quoteArgv } from '../../model/quote.ts';
 import { formatTruncatedList } from '../../util/text.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import {
   parsePositiveInteger,
   createLabCliCommand,
@@ -29,6 +27,8 @@ import { createTestResultsView } from '../reporters/tests.ts';
 import { createTerminalSession } from '../session.ts';
 import { findTestDirectory } from '../test-directory.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
+import { labCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 interface Options
   extends CommonCliOptions, TestRunSelection, ClientOptions, Pick<TestRunnerOptions, 'within' | 'keep' | 'junit'> {
@@ -99,12 +99,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 invalid input; 3 the cluster 
     if (others.length > 0) emitNotice(session, `skipping files that are not tests: ${formatTruncatedList(others)}`);
     const view = createTestResultsView(paths);
     const getRerunCommand = ({ path, seed }: TestRun) =>
-      localizeCommands(
-        appendLabSelectionFlags(
-          quoteArgv(['lab', 'test', path, '--seed', String(seed), ...toClientCliArgs(options)]),
-          options,
-        ),
-      );
+      formatCliHint(labCommand('test', path, '--seed', String(seed), ...toClientCliArgs(options)));
     const running = session.runInterruptibly(() => runTests(session, paths, { ...options, ...view, getRerunCommand }));
     if (!(await saveLogsOnStartFailure(session, running))) process.exitCode = 1;
   });

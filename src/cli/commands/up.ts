@@ -1,12 +1,11 @@
 import { Option } from 'commander';
 import { chapterIds } from '../../model/ids.ts';
-import { appendLabSelectionFlags, emitNotice } from '../../labs/session.ts';
+import { emitNotice } from '../../labs/session.ts';
 import { provisionLab, type ProvisionOptions } from '../../api/up.ts';
 import type { Lab } from '../../config/lab.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import {
   createFullPlanOption,
   createJsonOption,
@@ -18,6 +17,8 @@ import { createTerminalSession } from '../session.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { MissingSettingsError } from '../../api/preflight/missing-settings.ts';
 import type { Capabilities } from '../../labs/place.ts';
+import { Advice, labCommand } from '../../model/hint.ts';
+import { formatCliHint, setHintSelection } from '../invocation.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {
   readonly detailedExitcode?: boolean;
@@ -91,7 +92,9 @@ Examples:
     } catch (error) {
       if (!(error instanceof MissingSettingsError) || !canPrompt) throw error;
       await (await import('../settings-prompt.ts')).promptForMissingSettings(error);
-      await runUp(options.cookbook ? { ...options, cookbook: false, file: undefined } : options);
+      const withLabFile = options.cookbook ? { ...options, cookbook: false, file: undefined } : options;
+      setHintSelection(withLabFile);
+      await runUp(withLabFile);
     }
   });
 
@@ -102,7 +105,7 @@ async function runUp(options: Options, asksForSettings = false): Promise<void> {
   if (isSimulation) emitNotice(session, 'the host is simulated; no real guests will run');
   const running = provisionLab(session, options);
   const { lab, capabilities, steps } = await (dryRun ? running : saveLogsOnStartFailure(session, running));
-  if (!dryRun && !isJson && !only && !brief) printNextCommands(lab, capabilities, options);
+  if (!dryRun && !isJson && !only && !brief) printNextCommands(lab, capabilities);
   if (isSimulation) emitNotice(session, 'the host was simulated; to use a real dom0, pass --host ssh://root@DOM0');
   if (options.detailedExitcode && steps.some(({ verdict }) => verdict !== 'met')) process.exitCode = changesExitCode;
 }
@@ -114,19 +117,13 @@ function parseHostCount(text: string): number {
   throw invalidInput('--hosts', `invalid host count "${text}": specify a number from 1 to 16`);
 }
 
-function printNextCommands(
-  lab: Lab,
-  { hasRealGuests }: Capabilities,
-  { hosts: _onlyForUp, ...selection }: CommonCliOptions,
-): void {
+function printNextCommands(lab: Lab, { hasRealGuests }: Capabilities): void {
   const nodes = filterLabToNodes(lab);
   const name = nodes.guests[0]?.name ?? '';
   const victim = nodes.guests.find((guest) => keepsQuorumWithout(nodes, guest));
-  const next = [
-    ...(hasRealGuests ? [['Log in:', `lab ssh ${name}`]] : []),
-    ['Show status:', 'lab status'],
-    ...(victim && lab.cluster.stack !== 'none' ? [['Fence a guest:', `lab fence-test --real ${victim.name}`]] : []),
-  ];
-  for (const [purpose = '', command = ''] of next)
-    process.stdout.write(`${purpose.padEnd(15)}${localizeCommands(appendLabSelectionFlags(command, selection))}\n`);
+  const print = (purpose: string, command: Advice) =>
+    process.stdout.write(`${purpose.padEnd(15)}${formatCliHint(command)}\n`);
+  if (hasRealGuests) print('Log in:', labCommand('ssh', name));
+  print('Show status:', labCommand('status'));
+  if (victim && lab.cluster.stack !== 'none') print('Fence a guest:', labCommand('fence-test', '--real', victim.name));
 }

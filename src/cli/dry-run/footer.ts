@@ -6,6 +6,7 @@ import type { TextStyler } from '../reporters/format.ts';
 import { type DryRunPlan, isGeneratedEdit, isGuestInPlan, type DisplayedChange, type DisplayedStep } from './plan.ts';
 import { wrapParagraph } from './rows.ts';
 import { type PlanSummarySection, formatPlanSummary } from './plan-summary.ts';
+import { hostsChapterId } from '../../model/ids.ts';
 
 /** Whether a step is pending with no expected files, so that nothing is known about its host. */
 const isUnplanned = ({ verdict, changes }: StepEvent) =>
@@ -47,7 +48,7 @@ function buildMachineSection(
 ): readonly PlanSummarySection[] {
   if (!sandbox) return [];
   const { machine, directory } = sandbox;
-  const changes = steps.flatMap((step) => (step.chapter === 'sandbox' ? step.changes : []));
+  const changes = steps.flatMap((step) => (step.chapter === hostsChapterId ? step.changes : []));
   const sizes = changes.flatMap((change) => (change.is === 'command' ? (change.diskBytes ?? []) : []));
   const diskBytes = sizes.reduce((sum, bytes) => sum + bytes, 0);
   const creates = `the sandbox in ${directory}${diskBytes > 0 ? ', plus cached OS images' : ''}`;

@@ -5,6 +5,7 @@ import type { DryRunFacts, StepEvent } from '../../model/event.ts';
 import type { HostName } from '../../model/host.ts';
 import { getWorkDirectoryPath } from '../../model/marker.ts';
 import type { RunOutlineEvent } from '../reporters/format.ts';
+import { hostsChapterId } from '../../model/ids.ts';
 
 /** Everything needed to display a dry run. */
 export interface DryRunPlan extends DryRunFacts {
@@ -122,7 +123,7 @@ export function toDisplayedStep(step: StepEvent, plan: DryRunPlan): DisplayedSte
   // The sandbox is built in lab's own directory, mostly by scripts. Step titles stand in for the hidden changes.
   const isSignificant = (change: DisplayedChange) =>
     isAlwaysShown(change) || ('creates' in change && change.creates !== undefined);
-  const visible = step.chapter === 'sandbox' ? external.filter(isSignificant) : external;
+  const visible = step.chapter === hostsChapterId ? external.filter(isSignificant) : external;
   return { step, visible, hiddenCount: changes.length - visible.length };
 }
 

@@ -1,12 +1,12 @@
-import { chapterIds, preflightChapterId } from '../../model/ids.ts';
+import { chapterIds, preflightChapterId, hostsChapterId } from '../../model/ids.ts';
 import { pluralize, toPlainText } from '../../util/text.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { formatChapterHeading, type OutlinedChapter, type TextStyler, formatStepTitle } from '../reporters/format.ts';
 import { getStepOutcome } from '../reporters/summary.ts';
 import { formatFullPlanHint, formatPlanFooter } from './footer.ts';
 import { type DryRunPlan, isGuestInPlan, listChangedPaths, type DisplayedStep, toDisplayedStep } from './plan.ts';
 import { mergeRepeatedRows } from './merge-rows.ts';
 import { wrapWithPrefix, hostColumnWidth, wrapParagraph, type PlanRow, buildChangeRows, getPlanWidth } from './rows.ts';
+import { formatCliHint } from '../invocation.ts';
 
 /** The target length in lines, short enough for a plan to be reviewed easily. */
 const screenHeight = 80;
@@ -24,7 +24,7 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
     ...listNotices(plan.steps.filter(({ chapter }) => chapter !== preflightChapterId)),
     ...listWaits(plan),
   ];
-  const noteLines = [...new Set(notes)].flatMap((note) => wrapParagraph(localizeCommands(toPlainText(note))));
+  const noteLines = [...new Set(notes)].flatMap((note) => wrapParagraph(toPlainText(note)));
   if (remaining.length === 0)
     return joinParagraphs([
       title,
@@ -56,7 +56,9 @@ const joinParagraphs = (paragraphs: readonly (readonly string[])[]) =>
   `${paragraphs.flatMap((lines) => (lines.length > 0 ? lines.join('\n') : [])).join('\n\n')}\n`;
 
 const listNotices = (steps: DryRunPlan['steps']) =>
-  steps.flatMap(({ changes }) => changes.flatMap((change) => ('notice' in change ? (change.notice ?? []) : [])));
+  steps.flatMap(({ changes }) =>
+    changes.flatMap((change) => ('notice' in change && change.notice ? formatCliHint(change.notice) : [])),
+  );
 
 /** Says what `lab up` would wait for, if it has nothing else to do. The plan would otherwise be empty. */
 function listWaits({ steps }: DryRunPlan): readonly string[] {
@@ -106,7 +108,7 @@ function buildChecksRow(plan: DryRunPlan): readonly PlanRow[] {
 /** Builds a row with the titles of the sandbox steps whose changes are all hidden. */
 function buildTitlesRow(steps: readonly DisplayedStep[]): readonly PlanRow[] {
   const titled = steps.filter(
-    ({ step, visible, hiddenCount }) => step.chapter === 'sandbox' && visible.length === 0 && hiddenCount > 0,
+    ({ step, visible, hiddenCount }) => step.chapter === hostsChapterId && visible.length === 0 && hiddenCount > 0,
   );
   const titles = titled.map(({ step }) => step.title).join('; ');
   return titled[0] ? [{ on: titled[0].step.host, lines: wrapWithPrefix('* ', titles) }] : [];

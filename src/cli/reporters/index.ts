@@ -6,6 +6,8 @@ import { formatRunFailures, RunTracker, buildRunSummary } from './summary.ts';
 import { TerminalRunView } from './terminal-view.ts';
 import { createStyler } from './format.ts';
 import { printMessage } from '../layout.ts';
+import { Advice, type Hint } from '../../model/hint.ts';
+import { formatCliHint, formatJsonLine } from '../invocation.ts';
 
 interface ReporterOptions {
   readonly json: boolean;
@@ -17,10 +19,8 @@ interface ReporterOptions {
   /** Must be a terminal if `tty` is set. */
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WriteStream;
-  /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
-  readonly resume: string;
-  /** The lab selection options, each preceded by a space. */
-  readonly options?: string;
+  /** The command that resumes the run after a failure. */
+  readonly resume: Advice;
   /** Set to display a dry run in compact form. */
   readonly short?: DryRunFacts;
 }
@@ -33,7 +33,7 @@ interface View {
 
 /** Creates the reporter that displays a run's events and summary. */
 export function createRunReporter(reporterOptions: ReporterOptions) {
-  const { json, tty, colours, brief = false, stdout, stderr, resume, options = '', short } = reporterOptions;
+  const { json, tty, colours, brief = false, stdout, stderr, resume, short } = reporterOptions;
   const paint = createStyler(colours);
   const history = new RunTracker();
   const textView = () =>
@@ -43,7 +43,7 @@ export function createRunReporter(reporterOptions: ReporterOptions) {
     async close() {
       if (!history.outline) return;
       stdout.write(formatCompactPlan({ ...facts, outline: history.outline, steps: history.ended }, paint));
-      const failures = formatRunFailures(history, options, paint);
+      const failures = formatRunFailures(history, paint);
       if (failures.length === 0) return;
       await flush(stdout);
       stderr.write(
@@ -62,14 +62,14 @@ export function createRunReporter(reporterOptions: ReporterOptions) {
       view.handleEvent(event);
     },
     /** Shows a message unrelated to any event. Other code must not write to the terminal during a run. */
-    note(message: string): void {
-      if (view.note) view.note(message);
+    note(message: Hint): void {
+      if (view.note) view.note(formatCliHint(message));
       else printMessage(message, stderr);
     },
     /** Prints the summary. Resolves when all output is written. */
     async end(): Promise<void> {
       await view.close?.();
-      const summary = json || short ? undefined : buildRunSummary(history, { resume, options }, paint);
+      const summary = json || short ? undefined : buildRunSummary(history, resume, paint);
       if (summary) (summary.succeeded ? stdout : stderr).write(`\n${summary.text}\n`);
       await Promise.all([flush(stdout), flush(stderr)]);
     },
@@ -81,7 +81,7 @@ const flush = (output: NodeJS.WriteStream) => new Promise((resolve) => output.wr
 
 const createJsonView = (stdout: NodeJS.WriteStream) => ({
   handleEvent(event: EngineEvent) {
-    if (event.event === 'step') stdout.write(`${JSON.stringify(toStepRecord(event))}\n`);
-    if (event.event === 'summary') stdout.write(`${JSON.stringify(event)}\n`);
+    if (event.event === 'step') stdout.write(formatJsonLine(toStepRecord(event)));
+    if (event.event === 'summary') stdout.write(formatJsonLine(event));
   },
 });

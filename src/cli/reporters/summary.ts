@@ -1,10 +1,10 @@
 import type { EngineEvent, StepInfo, StepEvent } from '../../model/event.ts';
-import type { RunStartedEvent } from '../../labs/session.ts';
 import { groupStepFailures, type FailureGroup } from '../../model/failures.ts';
 import { wrapMessage } from '../layout.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { pluralize, formatElapsed, indentLines, toPlainText } from '../../util/text.ts';
 import { formatChapterHeading, type RunOutlineEvent, type TextStyler, formatStepTitle } from './format.ts';
+import { Advice, advise, indentHint, mapHintText, type Hint, joinHints } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 /** If more steps than this remain, only a count per chapter is printed. */
 const MAX_LISTED_STEPS = 5;
@@ -72,14 +72,10 @@ export class RunTracker {
  * Builds a run's closing summary. For an unsuccessful run, it reports what remains, what failed and how to resume.
  * After a permanent failure, rerunning would not help, so only the hint is shown.
  */
-export function buildRunSummary(
-  history: RunTracker,
-  { resume, options }: Pick<RunStartedEvent, 'resume' | 'options'>,
-  paint: TextStyler,
-) {
+export function buildRunSummary(history: RunTracker, resume: Advice, paint: TextStyler) {
   if (!history.outline) return undefined;
   const failed = history.listByOutcome('failed');
-  const failures = formatRunFailures(history, options, paint);
+  const failures = formatRunFailures(history, paint);
   const remaining = history.outline.dryRun ? [] : history.remaining();
   const succeeded = failures.length === 0 && remaining.length === 0;
   const changes = (['skipped', 'met', 'change'] as const)
@@ -88,9 +84,7 @@ export function buildRunSummary(
   // Several guests may produce the same message.
   const messages = new Set(
     changes.flatMap((change) =>
-      'notice' in change && change.notice
-        ? wrapMessage(localizeCommands(toPlainText(change.notice)), process.stdout)
-        : [],
+      'notice' in change && change.notice ? wrapMessage(mapHintText(change.notice, toPlainText), process.stdout) : [],
     ),
   );
   if (succeeded || history.outline.dryRun)
@@ -102,31 +96,32 @@ export function buildRunSummary(
     ...(failures.length > 0 ? failures : [paint('yellow', 'Interrupted.')]),
     ...(failed.some(({ failure }) => failure?.permanent)
       ? []
-      : [`${paint('bold', 'To resume:')} ${localizeCommands(resume)}`]),
+      : [`${paint('bold', 'To resume:')} ${formatCliHint(resume)}`]),
   ];
   return { succeeded, text: lines.join('\n') };
 }
 
 /** Formats each distinct failure with its hint. */
-export const formatRunFailures = (history: RunTracker, options: string, paint: TextStyler): readonly string[] =>
-  groupStepFailures(history.listByOutcome('failed'), options).map((reason) =>
-    wrapMessage(formatFailure(reason, paint)),
-  );
+export const formatRunFailures = (history: RunTracker, paint: TextStyler): readonly string[] =>
+  groupStepFailures(history.listByOutcome('failed')).map((reason) => wrapMessage(formatFailure(reason, paint)));
 
-function formatFailure({ steps: [step, ...others], failure, isConflictList }: FailureGroup, paint: TextStyler): string {
+function formatFailure({ steps: [step, ...others], failure, isConflictList }: FailureGroup, paint: TextStyler): Hint {
   const time = step.ms >= 100 ? `, after ${formatElapsed(step.ms)}` : '';
   const what = isConflictList ? `Conflicts on ${step.host}` : `${formatStepTitle(step)}${time} (${step.id})`;
-  return [
-    paint(['red', 'bold'], `Failed: ${what}`),
-    indentLines(toPlainText(failure.message), 2),
-    ...(failure.detail ?? []).map((line) => paint('dim', indentLines(toPlainText(line), 4))),
-    ...(failure.hint
-      ? [`  ${paint('yellow', 'Hint:')} ${indentLines(toPlainText(localizeCommands(failure.hint)), 8).trimStart()}`]
-      : []),
-    ...(others.length > 0 && !isConflictList
-      ? [`  ${pluralize(others.length, 'more step')} failed for the same reason`]
-      : []),
-  ].join('\n');
+  return joinHints(
+    [
+      paint(['red', 'bold'], `Failed: ${what}`),
+      indentLines(toPlainText(failure.message), 2),
+      ...(failure.detail ?? []).map((line) => paint('dim', indentLines(toPlainText(line), 4))),
+      ...(failure.hint
+        ? [advise(`  ${paint('yellow', 'Hint:')} `, indentHint(mapHintText(failure.hint, toPlainText), 8))]
+        : []),
+      ...(others.length > 0 && !isConflictList
+        ? [`  ${pluralize(others.length, 'more step')} failed for the same reason`]
+        : []),
+    ],
+    '\n',
+  );
 }
 
 function formatRemaining({ chapters }: RunOutlineEvent, remaining: readonly StepInfo[]): string {

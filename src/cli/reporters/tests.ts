@@ -1,8 +1,9 @@
 import type { TestRun } from '../../experiment/test-runner/runs.ts';
 import type { TestRunResult } from '../../experiment/test-runner/run-tests.ts';
 import { formatElapsed } from '../../util/text.ts';
-import { localizeCommands } from '../localize-commands.ts';
 import { waitProgressLine } from '../progress-line.ts';
+import { labCommand } from '../../model/hint.ts';
+import { formatCliHint } from '../invocation.ts';
 
 /** Creates a view that prints each test's result. On a terminal, it also shows which tests are running. */
 export function createTestResultsView(paths: readonly string[]) {
@@ -21,7 +22,7 @@ export function createTestResultsView(paths: readonly string[]) {
     }
     print('FAILED', `${line}: ${failure}`);
     for (const detail of failureDetails?.split('\n') ?? []) print('', detail);
-    const keptNote = isKept ? `the cluster was kept for debugging (${localizeCommands('lab status')}); ` : '';
+    const keptNote = isKept ? `the cluster was kept for debugging (${formatCliHint(labCommand('status'))}); ` : '';
     print('', `${keptNote}see ${report}`);
   };
   return { onRunning, onResult };

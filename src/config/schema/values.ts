@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { quoteForMessage } from '../message-format.ts';
 import { describeReservedRange, isIpv4Address, isMulticastAddress, parseSubnet, formatSubnet } from '../addresses.ts';
 import { MiB, parseSize, SIZE_PATTERN, SIZE_EXPECTED_MESSAGE, formatBinarySize } from '../sizes.ts';
+import { advise, verbatim } from '../../model/hint.ts';
 
 /*
  * Schemas for the scalar values in lab.yaml. These end up in filenames, commands and config files on a host, so
@@ -146,7 +147,7 @@ export const ociReferenceSchema = z
   .string({ error: OCI_EXPECTED })
   .refine((name) => !/^docker:\/\/[^/]*@(?!sha256:)/.test(name), {
     error: 'the image reference must not contain credentials; do not store secrets in lab.yaml',
-    params: { verbatim: true, hint: 'to authenticate, run: skopeo login REGISTRY' },
+    params: { verbatim: true, hint: advise('to authenticate, run: ', verbatim('skopeo login REGISTRY')) },
     abort: true,
   })
   .regex(

@@ -20,6 +20,7 @@ import {
 } from './check.ts';
 import { diagnoseRouteToGuest } from './routes.ts';
 import { readLoadFactor, readEpochSeconds } from '../../facts/machine.ts';
+import { advise, labCommand, labRestart, labSsh, labUp } from '../../model/hint.ts';
 
 type IsRunning = (readers: HostReaders, guest: Guest) => Promise<boolean>;
 
@@ -51,16 +52,11 @@ export const hostReachableCheck = (lab: LabOnHost, inspect: (host: HostReader) =
     return brokenResult(message, { name: 'host-unreachable', message, fix: unreachableHostFix(lab.host.name, result) });
   });
 
-/**
- * Suggests a fix for an unreachable host. `lab up` creates a missing sandbox; for any other host, the error's hint
- * contains the command to try.
- */
-function unreachableHostFix(host: string, error: LabError): Fix {
-  const attempt = /^try: ([^;]*)/.exec(error.hint ?? '')?.[1];
-  if (attempt !== undefined)
-    return { message: `start ${host} or select another host with --host, then try`, command: attempt };
-  return { message: error.hint ?? `start ${host} or select another host with --host`, command: 'lab up' };
-}
+/** Suggests a fix for an unreachable host. `lab up` creates a missing sandbox. */
+const unreachableHostFix = (host: string, error: LabError): Fix => ({
+  message: error.advice ?? `start ${host} or select another host with --host`,
+  command: labUp,
+});
 
 /** Checks connectivity between the host and the guests, which the fence daemon needs in order to connect back. */
 export const guestsReachableCheck = (lab: LabOnHost, guests: GuestProbes) =>
@@ -209,8 +205,12 @@ const noSshdCause = ({ name }: Guest, report?: BootReport): Cause => ({
   name: 'guest-without-sshd',
   message: `${name} has booted, but sshd is not responding${report?.message ? `; ${report.message}` : ''}`,
   fix: {
-    message: `if sshd is disabled, enable it from the console (lab console ${name}); then restart the guests`,
-    command: 'lab down && lab up',
+    message: advise(
+      'if sshd is disabled, enable it from the console (',
+      labCommand('console', name),
+      '); then restart the guests',
+    ),
+    command: labRestart,
   },
 });
 
@@ -218,8 +218,12 @@ export const missingGuestAddressCause = ({ name, address }: Guest): Cause => ({
   name: 'guest-without-address',
   message: `${name} is missing its IP address ${address}`,
   fix: {
-    message: `inspect ${name} with lab console ${name}, or restart the guests to rewrite their network configuration`,
-    command: 'lab down && lab up',
+    message: advise(
+      `inspect ${name} with `,
+      labCommand('console', name),
+      ', or restart the guests to rewrite their network configuration',
+    ),
+    command: labRestart,
   },
 });
 
@@ -228,24 +232,30 @@ const addressTakenCause = ({ name, address }: Guest, mac: string): Cause => ({
   message: `${name}'s address ${address} is already in use by ${mac}`,
   fix: {
     message: `assign ${name} a free address in lab.yaml (guests.${name}.address), then restart the guests`,
-    command: 'lab down && lab up',
+    command: labRestart,
   },
 });
 
 const stillBootingCause = ({ name }: Guest): Cause => ({
   name: 'guest-not-booted',
   message: `${name} has not finished booting`,
-  fix: createRerunChaptersFix(`wait for the boot to finish (watch it with lab console ${name})`, chapterIds.boot),
+  fix: createRerunChaptersFix(
+    advise('wait for the boot to finish (watch it with ', labCommand('console', name), ')'),
+    chapterIds.boot,
+  ),
 });
 
 const bootFailedCause = ({ name }: Guest, { message = 'systemd reports no failed units' }: BootReport): Cause => ({
   name: 'boot-failed',
   message: `${name} failed to boot: ${message}`,
   fix: {
-    message:
-      'if the setup section of lab.yaml broke the guest, start over with lab destroy; ' +
+    message: advise(
+      'if the setup section of lab.yaml broke the guest, start over with ',
+      labCommand('destroy'),
+      '; ',
       "otherwise restart the guests (lab up also checks the host's per-user kernel limits, such as inotify)",
-    command: 'lab down && lab up',
+    ),
+    command: labRestart,
   },
 });
 
@@ -254,10 +264,10 @@ const loginFailedCause = ({ name }: Guest, error: LabError): Cause =>
     ? {
         name: 'command-hangs',
         message: `logged in to ${name}, but a command hung: ${getFirstLine(error.message)}`,
-        fix: { message: 'find out what the command is waiting for', command: `lab ssh ${name} -- ps axf` },
+        fix: { message: 'find out what the command is waiting for', command: labSsh(name, 'ps', 'axf') },
       }
     : {
         name: 'guest-without-login',
         message: `cannot log in to ${name}: ${getFirstLine(error.message)}`,
-        fix: { message: 'restart the guests to reinstall their SSH keys', command: 'lab down && lab up' },
+        fix: { message: 'restart the guests to reinstall their SSH keys', command: labRestart },
       };

@@ -22,6 +22,7 @@ import {
   createDoctorCheck,
 } from './check.ts';
 import { diagnoseGuestIsolation } from './firewall-checks.ts';
+import { advise, labUp, otherLabCommand, verbatim } from '../../model/hint.ts';
 
 /** Checks that the bridge exists, has a host address, and carries traffic between the guests. */
 export const bridgeCheck = (lab: LabOnHost): DoctorCheck =>
@@ -79,11 +80,14 @@ async function suggestBridges(host: HostReader, lab: LabOnHost, network: Network
   const formatLines = (bridge: string, subnet: string) =>
     formatPatchedYamlLines(lab, buildNetworkPatch(lab, network, { bridge, subnet }));
   // The default source means that there is no lab.yaml yet.
-  const file = lab.source === DEFAULT_LAB_SOURCE[0] ? 'lab.yaml (run lab init to create the file)' : 'lab.yaml';
+  const file =
+    lab.source === DEFAULT_LAB_SOURCE[0]
+      ? advise('lab.yaml (run ', otherLabCommand('init'), ' to create the file)')
+      : 'lab.yaml';
   const lan = hasBridge ? await readOtherBridgeSubnet(host, lab, network) : undefined;
   if (lan !== undefined)
     return {
-      message: `${describeLanUse(network, lan)}; to allow that, put this line in ${file}`,
+      message: advise(`${describeLanUse(network, lan)}; to allow that, put this line in `, file),
       command: formatLines(network.bridge, lan).join('\n'),
     };
   const nics = await readNicAddresses(host);
@@ -94,14 +98,16 @@ async function suggestBridges(host: HostReader, lab: LabOnHost, network: Network
   });
   if (lab.host.hasPrivateBridges) {
     const linux =
-      lines.length > 0 ? `specify a Linux bridge in lab.yaml: ${lines.join(' or ')}` : 'Open vSwitch is not supported';
+      lines.length > 0
+        ? advise('specify a Linux bridge in lab.yaml: ', verbatim(lines.join(' or ')))
+        : 'Open vSwitch is not supported';
     return {
-      message: `${linux}; to use a private bridge, remove network.bridge from lab.yaml and run`,
-      command: 'lab up',
+      message: advise(linux, '; to use a private bridge, remove network.bridge from lab.yaml and run'),
+      command: labUp,
     };
   }
   if (lines.length > 0)
-    return { message: `select a bridge by adding this line to ${file}`, command: lines.join('\n  or: ') };
+    return { message: advise('select a bridge by adding this line to ', file), command: lines.join('\n  or: ') };
   if (lab.host.bridge !== undefined && hasBridge)
     return {
       message:

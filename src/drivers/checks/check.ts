@@ -5,12 +5,13 @@ import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import type { UnmetRequirement } from '../../steps/task.ts';
+import { Advice, type Hint, advise, labCommand, verbatim } from '../../model/hint.ts';
 
 /** How to repair a problem. */
 export interface Fix {
-  readonly message: string;
+  readonly message: Hint;
   /** The command for the user to run on `where`, or on the local machine if `where` is unset. */
-  readonly command: string;
+  readonly command: Hint;
   readonly where?: HostName;
   /** The change that `lab doctor --fix` applies on `where`. */
   readonly change?: Change;
@@ -111,7 +112,7 @@ export const joinNames = (guests: readonly { readonly name: string }[]): string 
   guests.map(({ name }) => name).join(', ');
 
 /** Creates a fix consisting of a single command, which `--fix` runs. */
-export const createCommandFix = (message: string, where: HostName, argv: Argv): Fix => ({
+export const createCommandFix = (message: Hint, where: HostName, argv: Argv): Fix => ({
   message,
   command: quoteArgv(argv),
   where,
@@ -122,17 +123,17 @@ export const createCommandFix = (message: string, where: HostName, argv: Argv): 
  * Creates a fix that reruns chapters of `lab up`.
  * @param chapters - values of `chapterIds` (src/model/ids.ts)
  */
-export function createRerunChaptersFix(message: string, ...chapters: readonly string[]): Fix {
-  return { message, command: ['lab up', ...chapters.map((id) => `--only ${id}`)].join(' '), chapters };
+export function createRerunChaptersFix(message: Hint, ...chapters: readonly string[]): Fix {
+  return { message, command: labCommand('up', ...chapters.flatMap((id) => ['--only', id])), chapters };
 }
 
 /** Formats a fix as a hint: `start it: host# systemctl start libvirtd`. */
-export const formatFixHint = (fix: Fix): string => `${fix.message}: ${formatFixCommand(fix)}`;
+export const formatFixHint = (fix: Fix): Advice => advise(fix.message, ': ', formatFixCommand(fix));
 
 /** Converts a cause to the message and hint of an unmet requirement (steps/task.ts). */
 export const causeToUnmetRequirement = (cause: Cause | undefined): UnmetRequirement | undefined =>
   cause && { message: cause.message, hint: formatFixHint(cause.fix) };
 
 /** Formats a fix's command, prefixed with the host to run it on. */
-export const formatFixCommand = ({ command, where }: Fix): string =>
-  where === undefined ? command : `${where}# ${command}`;
+export const formatFixCommand = ({ command, where }: Fix): Advice =>
+  verbatim(where === undefined ? '' : `${where}# `, command);

@@ -12,6 +12,7 @@ import {
   readFromAllGuests,
   unknownResult,
 } from './check.ts';
+import { advise, labRestart } from '../../model/hint.ts';
 
 const abbreviateDigest = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
 
@@ -53,7 +54,7 @@ export const keyMissingOnHostCause = (lab: LabOnHost): Cause => ({
   name: 'key-missing-on-dom0',
   message: `fencing key ${lab.fencing.key} is missing on ${lab.host.name}`,
   fix: createRerunChaptersFix(
-    'generate a key and restart the fence daemon (then run lab down && lab up to copy the key to the guests)',
+    advise('generate a key and restart the fence daemon (then run ', labRestart, ' to copy the key to the guests)'),
     chapterIds.fencingKey,
     chapterIds.fenceDaemon,
   ),
@@ -61,7 +62,7 @@ export const keyMissingOnHostCause = (lab: LabOnHost): Cause => ({
 
 const redistributeKeyFix: Fix = {
   message: "restart the guests to give them the host's fencing key",
-  command: 'lab down && lab up',
+  command: labRestart,
 };
 
 export const keyMissingInGuestCause = ({ fencing: { key } }: Lab, { name }: Guest): Cause => ({

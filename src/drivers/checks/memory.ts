@@ -14,6 +14,7 @@ import {
   okResult,
   unknownResult,
 } from './check.ts';
+import { labRestart, type Hint, advise } from '../../model/hint.ts';
 
 /** Reads from a guest's host whether the OOM killer has struck in it. Undefined if the host does not count that. */
 export type OomKillReader = (host: HostReader, guest: Guest) => Promise<boolean | undefined>;
@@ -42,15 +43,15 @@ function createOomCause(guests: readonly string[]): Cause {
   return {
     name: 'out-of-memory',
     message: `the kernel killed a process on ${joinWithAnd(guests)} for lack of memory`,
-    fix: { message: `raise ${keys} in lab.yaml, then restart the guests`, command: 'lab down && lab up' },
+    fix: { message: `raise ${keys} in lab.yaml, then restart the guests`, command: labRestart },
   };
 }
 
 /** Describes the OOM kills in these guests and how to prevent them. Undefined if there are no guests. */
-export function describeOomKills(guests: readonly string[]): string | undefined {
+export function describeOomKills(guests: readonly string[]): Hint | undefined {
   if (guests.length === 0) return undefined;
   const { message, fix } = createOomCause([...new Set(guests)]);
-  return `${message}; ${fix.message}: ${fix.command}`;
+  return advise(`${message}; `, fix.message, ': ', fix.command);
 }
 
 /** Checks that no guest has run out of memory, which would look like a failure of the software in it. */

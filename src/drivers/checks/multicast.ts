@@ -11,6 +11,7 @@ import {
 } from './check.ts';
 import { fencePortFreeCheck } from './firewall-checks.ts';
 import { fencingKeysMatchCheck } from './keys.ts';
+import { advise, labUp } from '../../model/hint.ts';
 
 /**
  * Returns checks that a guest's multicast request can reach the fence daemon and that the reply can get back.
@@ -54,7 +55,7 @@ const multicastQuerierCheck = (lab: LabOnHost): DoctorCheck =>
       name: 'snooping-without-querier',
       message: `${bridge} has no multicast querier, so it will soon stop forwarding fence requests to ${lab.host.name}`,
       fix: createCommandFix(
-        `enable the multicast querier on ${bridge} (rerun lab up after each host reboot)`,
+        advise(`enable the multicast querier on ${bridge} (rerun `, labUp, ' after each host reboot)'),
         lab.host.name,
         ['ip', 'link', 'set', 'dev', bridge, 'type', 'bridge', 'mcast_querier', '1'],
       ),

@@ -1,5 +1,6 @@
 import { RefusedError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
+import { advise, labSsh } from '../../model/hint.ts';
 
 /** How much of the disk must be zeroed. No shared disk is smaller than this. */
 const comparedBytes = 10 * 1024 ** 2;
@@ -23,9 +24,12 @@ export async function assertDiskBlank(
   ]);
   const type = /\bTYPE="?([^"\s]+)/.exec(blkid.stdout)?.[1];
   if (cmp.code === 0 && type === undefined) return;
-  const hint =
-    `to inspect the disk, run: lab ssh ${host.name} -- od -A d -c -N 4096 ${device}; ` +
-    `to leave it untouched, set "${optOutSetting}" in lab.yaml`;
+  const hint = advise(
+    'to inspect the disk, run: ',
+    labSsh(host.name, 'od', '-A', 'd', '-c', '-N', '4096', device),
+    '; ',
+    `to leave it untouched, set "${optOutSetting}" in lab.yaml`,
+  );
   if (type !== undefined) throw new RefusedError(`${device} already contains data of type ${type}`, hint);
   // cmp(1) also exits with 1 if the disk is too small, but prints nothing to stdout in that case.
   if (cmp.code === 1 && cmp.stdout !== '')

@@ -21,6 +21,7 @@ import {
   gfs2SuperblockOffset,
   gfs2SuperblockLength,
 } from './gfs2-superblock.ts';
+import { advise, labCommand, labSsh, verbatim } from '../../model/hint.ts';
 
 /**
  * Creates a GFS2 filesystem on a blank disk. An existing one is reused only if its lock table is for this cluster.
@@ -41,8 +42,11 @@ export function ensureGfs2Filesystem(
       else if (!belongsToCluster(found.table, lab))
         throw new RefusedError(
           `the cluster cannot mount the GFS2 filesystem on ${device}: its lock table is ${found.table}, not ${table}`,
-          'the lock table must start with the cluster name; ' +
-            `to relabel the filesystem, run this on one guest: ${relabel}`,
+          advise(
+            'the lock table must start with the cluster name; ',
+            'to relabel the filesystem, run this on one guest: ',
+            verbatim(relabel),
+          ),
         );
       // An interrupted mkfs.gfs2 leaves a superblock but no journal count. In that case, recreate the filesystem.
       if (found?.journals !== undefined) return [];
@@ -56,7 +60,7 @@ export function ensureGfs2Filesystem(
       if (guestWithMount === undefined) return [{ ...mkfs, destroys }];
       throw new RefusedError(
         `${device} is mounted on ${guestWithMount}`,
-        `to unmount it, run: lab ssh ${guestWithMount} -- umount ${device}`,
+        advise('to unmount it, run: ', labSsh(guestWithMount, 'umount', device)),
       );
     },
   );
@@ -83,9 +87,10 @@ export function ensureGfs2Journals(
   ifUnmounted: 'skip' | 'wait',
 ): Task {
   const device = `/dev/${disk.device}`;
-  const hint =
-    'add the journals on a node that has the filesystem mounted: ' +
-    `lab ssh ${on} -- gfs2_jadd -j 1 -J ${journalSizeMiB} ${directory}`;
+  const hint = advise(
+    'add the journals on a node that has the filesystem mounted: ',
+    labSsh(on, 'gfs2_jadd', '-j', '1', '-J', String(journalSizeMiB), directory),
+  );
   const step = { title: 'Add a GFS2 journal for each new guest', waitPolicy: { timeoutMs: 180_000, hint } };
   const add =
     `for each new guest: gfs2_jadd -j 1 -J ${journalSizeMiB} ${directory}; ` + `sync; blockdev --flushbufs ${device}`;
@@ -113,7 +118,11 @@ export function ensureGfs2Journals(
       throw new RefusedError(
         `${missing === 1 ? 'an extra GFS2 journal needs' : `${missing} extra GFS2 journals need`} ${size} MiB, ` +
           `but ${directory} has only ${Math.floor(free / MiB)} MiB free`,
-        `free up space in ${directory}, or run lab destroy and increase the size of disks.${disk.name} in lab.yaml`,
+        advise(
+          `free up space in ${directory}, or run `,
+          labCommand('destroy'),
+          ` and increase the size of disks.${disk.name} in lab.yaml`,
+        ),
       );
     return [
       command(['gfs2_jadd', '-j', String(missing), '-J', String(journalSizeMiB), directory], {
@@ -161,8 +170,12 @@ async function readDeviceBytes(host: HostReader, device: string, from: number, l
   if (code === 0) return bytes;
   throw new RefusedError(
     `cannot determine the contents of ${device}: ${stderr.trim() || `od exited with code ${code}`}`,
-    `to inspect the disk, run: lab ssh ${host.name} -- fdisk -l ${device}; ` +
+    advise(
+      'to inspect the disk, run: ',
+      labSsh(host.name, 'fdisk', '-l', device),
+      '; ',
       'to leave it untouched, set storage to "none" in lab.yaml',
+    ),
   );
 }
 

@@ -7,11 +7,12 @@ import { pacemakerRunningCheck } from './pacemaker/diagnosis/checks.ts';
 import { pacemakerReader } from './pacemaker/reader.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
+import type { Hint } from '../../model/hint.ts';
 
 /** `cluster.health` and `cluster.units` must be set together. */
 function validateServiceKeys({ health, units }: LabSpec['cluster']): readonly ConfigError[] {
   if ((health === undefined) === (units === undefined)) return [];
-  const requires = (key: string, other: string, hint: string): readonly ConfigError[] => [
+  const requires = (key: string, other: string, hint: Hint): readonly ConfigError[] => [
     { path: ['cluster', key], at: 'key', message: `requires cluster.${other} to be set as well`, hint },
   ];
   if (units === undefined)

@@ -1,8 +1,8 @@
 import { type Cause, type Fix, formatFixCommand } from '../checks/check.ts';
 import { HEALTH_CHECK_PATH } from '../../config/paths.ts';
-import { quoteShellWord } from '../../model/quote.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import type { ClusterView, ServiceNodeHealth } from './view.ts';
+import { advise, labRestart, labSsh, labUp, type Hint, formatHint, uniqueHints, verbatim } from '../../model/hint.ts';
 
 /* The definition of healthy: a cluster is healthy if it has no problems other than warnings. */
 
@@ -39,22 +39,21 @@ export const describeProblems = (problems: readonly ClusterProblem[]): string =>
  * Formats a fix as a hint: `to retry web, run: lab ssh molly -- crm_resource --cleanup`.
  * @param guests - the machines that `lab ssh` can reach
  */
-export function formatProblemFix(fix: Fix, guests: readonly { readonly name: string }[]): string {
+export function formatProblemFix(fix: Fix, guests: readonly { readonly name: string }[]): Hint {
   const { message, command, where } = fix;
   const guest = guests.find(({ name }) => name === where);
-  if (!guest) return `to ${message}, run: ${formatFixCommand(fix)}`;
-  // Several arguments reach the guest as they are, whereas a single one is a shell command.
-  const isCompound = command.includes(' && ');
-  return `to ${message}, run: lab ssh ${guest.name} -- ${isCompound ? quoteShellWord(command) : command}`;
+  if (!guest) return advise('to ', message, ', run: ', formatFixCommand(fix));
+  // Words reach the guest as they are, whereas a single argument is a shell command.
+  const text = formatHint(command);
+  const ssh = text.includes(' && ') ? labSsh(guest.name, text) : verbatim(labSsh(guest.name), ` ${text}`);
+  return advise('to ', message, ', run: ', ssh);
 }
 
 /** Formats the problems' fixes, without repeating any. */
-export const formatProblemFixes = (
-  problems: readonly ClusterProblem[],
-  guests: readonly { readonly name: string }[],
-) => [...new Set(problems.flatMap(({ fix }) => (fix ? formatProblemFix(fix, guests) : [])))];
+export const formatProblemFixes = (problems: readonly ClusterProblem[], guests: readonly { readonly name: string }[]) =>
+  uniqueHints(problems.flatMap(({ fix }) => (fix ? formatProblemFix(fix, guests) : [])));
 
-const upFix: Fix = { message: 'bring all nodes online', command: 'lab up' };
+const upFix: Fix = { message: 'bring all nodes online', command: labUp };
 
 /** Creates the problem of nodes that are not in the cluster. */
 export const createMissingNodeProblem = (message: string): ClusterError => ({
@@ -71,7 +70,7 @@ export const createPartialBuildProblem = (message: string): ClusterError => ({
   area: 'resources',
   severity: 'error',
   message,
-  fix: { message: 'finish building the lab', command: 'lab up' },
+  fix: { message: 'finish building the lab', command: labUp },
 });
 
 /** Creates the problem of a `cluster.health` program that does not succeed on a node. */
@@ -101,7 +100,7 @@ export function listMembershipProblems(view: ClusterView, nodes: readonly string
       ...common,
       name: 'fencing-pending',
       message: `fencing of ${joinWithAnd(unclean)} is pending`,
-      fix: { message: 'restart the guests', command: 'lab down && lab up' },
+      fix: { message: 'restart the guests', command: labRestart },
     });
   if (absent.length > 0) problems.push(createMissingNodeProblem(`missing from the cluster: ${joinWithAnd(absent)}`));
   else if (!quorate)

@@ -3,6 +3,7 @@ import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { UnmetRequirement } from '../../steps/task.ts';
 import type { GuestPowerReader } from './cluster-driver.ts';
+import { advise, labRestart } from '../../model/hint.ts';
 
 /** Whether this many nodes have quorum: a majority, or one of two (two_node in votequorum(5)). */
 const isQuorate = (nodes: number, total: number) => nodes * 2 > total || (total === 2 && nodes === 1);
@@ -35,6 +36,6 @@ export async function checkQuorumAfterRemoval(
   return {
     message:
       `cannot remove ${names} from a running ${total}-node cluster: ` + `the remaining ${remaining} would lose quorum`,
-    hint: 'remove fewer guests at a time, or apply the change offline by running: lab down && lab up',
+    hint: advise('remove fewer guests at a time, or apply the change offline by running: ', labRestart),
   };
 }

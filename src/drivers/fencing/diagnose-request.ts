@@ -12,6 +12,7 @@ import { noRouteCause } from '../checks/routes.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import { chapterIds } from '../../model/ids.ts';
 import type { FenceGuestPair } from './fencing-driver.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /** The outcome of a `null` fence request, which exercises the fencing path without fencing a guest. */
 export interface NullRequestResult extends FenceGuestPair {
@@ -76,7 +77,7 @@ export function diagnoseNullRequest(
       `${lab.host.name} never received the request`,
     fix: {
       message: 'look for a second fence daemon on this network or change fencing.address in lab.yaml, then retest',
-      command: 'lab fence-test',
+      command: labCommand('fence-test'),
     },
   };
 }
@@ -150,7 +151,7 @@ function diagnoseUnloggedRequest(daemon: FenceDaemonInfo, lab: LabOnHost, { from
       `fence requests from ${from.name} are not reaching ${daemon.name}, ` +
       `although the firewall on ${lab.host.name} has dropped no packets`,
     fix: {
-      message: 'capture the traffic while running lab fence-test',
+      message: advise('capture the traffic while running ', labCommand('fence-test')),
       command: `tcpdump -ni ${lab.network.bridge} udp port ${lab.fencing.port}`,
       where: lab.host.name,
     },
@@ -181,5 +182,5 @@ const hashMismatchCause = (message: string): Cause => ({ name: 'hash-differs', m
 export const noResponseCause: Cause = {
   name: 'no-answer',
   message: 'fencing failed: the guest did not receive a valid response from the fence daemon',
-  fix: { message: 'see what the guest sent and what the host received', command: 'lab fence-test' },
+  fix: { message: 'see what the guest sent and what the host received', command: labCommand('fence-test') },
 };

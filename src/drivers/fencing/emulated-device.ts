@@ -28,6 +28,7 @@ import power from './power.sh';
 import start from './start-devices.sh';
 import type { RequiredProgram } from '../systems/system-driver.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
+import { labUp } from '../../model/hint.ts';
 
 /** A type of hardware fence device, such as a BMC, that is emulated on the host to control the guests' power. */
 interface EmulatedDevice extends Pick<FencingDriver, 'message' | 'packages'> {
@@ -168,7 +169,7 @@ async function diagnosePowerStatus(
   return {
     name: 'device-fails',
     message,
-    fix: { message: 'make sure libvirtd is running, then reprovision the fence devices', command: 'lab up' },
+    fix: { message: 'make sure libvirtd is running, then reprovision the fence devices', command: labUp },
   };
 }
 

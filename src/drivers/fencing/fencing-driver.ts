@@ -12,6 +12,7 @@ import type { RequiredProgram } from '../systems/system-driver.ts';
 import type { FencingService } from './fencing-service.ts';
 import { quoteArgv } from '../../model/quote.ts';
 import { runToExit } from '../../util/run-or-throw.ts';
+import { labCommand } from '../../model/hint.ts';
 
 /** The program that the cluster runs on one guest to power off another. */
 export interface FenceAgent {
@@ -171,10 +172,10 @@ export function diagnoseFenceDevice(
     return {
       name: 'device-misbehaves',
       message: `the "${fault}" fault has been injected into ${at.name}'s fence device`,
-      fix: { message: 'clear the faults', command: 'lab fault end' },
+      fix: { message: 'clear the faults', command: labCommand('fault', 'end') },
     };
   if (code === 0) return undefined;
-  const fix = { message: 'check the fence agent and device, then retest fencing', command: 'lab fence-test' };
+  const fix = { message: 'check the fence agent and device, then retest fencing', command: labCommand('fence-test') };
   if (code === 2)
     return { name: 'device-lies', message: `${agent} reports ${at.name} as off, but the guest is running`, fix };
   const lines = `${stdout}\n${stderr}`.split('\n').filter((line) => line.trim() !== '' && !line.includes("use '-h'"));

@@ -7,7 +7,7 @@ import { command, wait } from '../../model/change.ts';
 import { GuestHostKeyError, UnmanagedObjectError, readIfReachable, RestartRequiredError } from '../../model/errors.ts';
 import type { Argv, HostReader } from '../../model/host.ts';
 import type { HostReaders, WaitPolicy, Task } from '../../model/step.ts';
-import { formatAdoptArgs, createUnmanagedError } from '../../steps/ownership.ts';
+import { listNamesToAdopt, createUnmanagedError } from '../../steps/ownership.ts';
 import { task } from '../../steps/task.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import {
@@ -18,6 +18,7 @@ import {
   isDomainStopped,
   savedToFileState,
 } from './hypervisor-driver.ts';
+import { advise, labCommand, labUp, verbatim, formatHint, labUpAdopting } from '../../model/hint.ts';
 
 /** The domain operations that differ between toolstacks. */
 export interface DomainOperations extends Pick<
@@ -48,7 +49,14 @@ const createBootWaitPolicy = (
 ): WaitPolicy => ({
   // Measured on the reference machine: 50 to 95 s without KVM.
   timeoutMs: 240_000,
-  hint: `watch the boot with lab console ${guest.name} or diagnose the problem with lab doctor, then rerun lab up`,
+  hint: advise(
+    'watch the boot with ',
+    labCommand('console', guest.name),
+    ' or diagnose the problem with ',
+    labCommand('doctor'),
+    ', then rerun ',
+    labUp,
+  ),
   // Keep commands to a minimum here, because they take CPU time away from the boot.
   async state(readers) {
     const { code } = await readers.host.read(['ping', '-c', '1', '-W', '1', guest.address]);
@@ -70,7 +78,7 @@ const createBootWaitPolicy = (
     return [
       observed,
       // A fix that reruns chapters amounts to `lab up`, which the hint already suggests.
-      ...(cause && !cause.fix.chapters ? [`${cause.message}; ${formatFixHint(cause.fix)}`] : []),
+      ...(cause && !cause.fix.chapters ? [`${cause.message}; ${formatHint(formatFixHint(cause.fix))}`] : []),
       ...(free + spare < guest.memoryMiB
         ? [`${lab.host.name} has ${free} MiB of free memory; ${guest.name} needs ${guest.memoryMiB} MiB`]
         : []),
@@ -97,7 +105,12 @@ function ensureDomainBooted(
     if (state === savedToFileState)
       throw new UnmanagedObjectError(
         `${name} is off because its state was saved to a file (virsh save)`,
-        `to resume it, run: virsh restore FILE; to boot it without the saved state, run: ${start.argv.join(' ')}`,
+        advise(
+          'to resume it, run: ',
+          verbatim('virsh restore FILE'),
+          '; to boot it without the saved state, run: ',
+          verbatim(start.argv.join(' ')),
+        ),
       );
     // The `adopt` chapter will have stopped an unmanaged domain by the time this step runs.
     const isAdopted = lab.adopt?.includes(name) && (await tool.readOwner(readers.host, guest)) !== lab.name;
@@ -121,9 +134,13 @@ function ensureDomainStopped(
   const { argv, readState } = tool;
   const { name, host: on } = guest;
   const powerOff = argv('destroy', guest);
-  const hint =
-    `check the console (lab console ${name}), ` +
-    `or force the guest off by running this on ${on}: ${powerOff.join(' ')}`;
+  const hint = advise(
+    'check the console (',
+    labCommand('console', name),
+    '), ',
+    `or force the guest off by running this on ${on}: `,
+    verbatim(powerOff.join(' ')),
+  );
   const lastResort = command(powerOff, { notice: `${name} did not shut down in time and was powered off` });
   const waitPolicy = options?.mayPowerOff
     ? { timeoutMs: hasContainerGuests(lab) ? 8000 : 40_000, hint, lastResort }
@@ -132,7 +149,7 @@ function ensureDomainStopped(
     const [state, owner] = await Promise.all([readState(host, guest), tool.readOwner(host, guest)]);
     const isManaged = owner === lab.name;
     if (isDomainStopped(state) || (isManaged && options?.toAdopt)) return [];
-    if (!isManaged && !options?.toAdopt) throw createUnmanagedError(`domain ${name}`, owner, name);
+    if (!isManaged && !options?.toAdopt) throw createUnmanagedError(`domain ${name}`, owner, [name]);
     const describeDestruction = (how: string) =>
       isManaged ? undefined : `the running state of ${name} (it will be ${how} and restarted)`;
     // A paused or crashed domain does not respond to a shutdown request.
@@ -187,7 +204,7 @@ export function createDomainLifecycle(tool: DomainOperations) {
 const readGuestBootState = (readers: HostReaders, system: SystemDriver, { name }: Guest) =>
   readIfReachable(() =>
     system.bootState(readers.on(name)).catch((error: unknown) => {
-      throw error instanceof GuestHostKeyError ? new RestartRequiredError(error.message, error.hint) : error;
+      throw error instanceof GuestHostKeyError ? new RestartRequiredError(error.message, error.advice) : error;
     }),
   );
 
@@ -239,14 +256,18 @@ export function assertNoDomainConflict(
       throw new UnmanagedObjectError(
         `${subject} the same name as a guest and cannot be adopted because ${blocker}`,
         domain.path !== undefined && domain.disks.includes(guest.disk)
-          ? `${domain.path} refers to ${name}'s disk; if it is a copy of ${guest.domainFile}, ` +
-              `run this on ${guest.host}: mv -i ${domain.path} /root/\notherwise, rename it to ${guest.domainFile}`
+          ? advise(
+              `${domain.path} refers to ${name}'s disk; if it is a copy of ${guest.domainFile}, `,
+              `run this on ${guest.host}: `,
+              verbatim(`mv -i ${domain.path} /root/`),
+              `\notherwise, rename it to ${guest.domainFile}`,
+            )
           : 'rename the guest in lab.yaml',
       );
-    const adopt = formatAdoptArgs(lab.adopt, name);
+    const adopt = listNamesToAdopt(lab.adopt, name);
     throw new UnmanagedObjectError(
       `${subject} the same name as a guest`,
-      `${hint}, or adopt the domain: lab up --adopt ${adopt}`,
+      advise(`${hint}, or adopt the domain: `, labUpAdopting(adopt)),
       owner === undefined ? { what: `domain ${name}`, adopt, instead: hint } : undefined,
     );
   }

@@ -12,6 +12,7 @@ import type { HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import { chapterIds } from '../../model/ids.ts';
 import { type HypervisorDriver, isDomainAlive, type DomainAction } from './hypervisor-driver.ts';
+import { labUp } from '../../model/hint.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'readState'>;
 
@@ -54,7 +55,7 @@ function findStateCause({ argv }: Tool, guest: Guest, state: string | undefined)
   const { name, host: where } = guest;
   if (state === undefined) {
     const message = `domain ${name} is not defined on ${where}`;
-    return { name: 'guest-not-defined', message, fix: { message: 'create the guest', command: 'lab up' } };
+    return { name: 'guest-not-defined', message, fix: { message: 'create the guest', command: labUp } };
   }
   const createFix = (verb: DomainAction) => ({
     ...createCommandFix(`${verb} the guest`, where, argv(verb, guest)),
@@ -71,7 +72,7 @@ function findStateCause({ argv }: Tool, guest: Guest, state: string | undefined)
     return {
       name: 'guest-off',
       message: `${name} is suspended (managed save)`,
-      fix: { message: 'start the guest', command: 'lab up' },
+      fix: { message: 'start the guest', command: labUp },
     };
   return { name: 'guest-off', message: `${name} is off`, fix: createFix('start') };
 }

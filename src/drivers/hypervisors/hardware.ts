@@ -6,6 +6,7 @@ import { type Disk, type Guest, hasContainerGuests, type Lab } from '../../confi
 import { listGuestNics } from '../../config/networks.ts';
 import { listGuestDataDisks } from '../../config/nodes.ts';
 import { UnmanagedObjectError } from '../../model/errors.ts';
+import { advise, verbatim } from '../../model/hint.ts';
 
 /** A virtio disk's serial number is limited to 20 characters (VIRTIO_BLK_ID_BYTES). */
 const maxSerialLength = 20;
@@ -99,7 +100,10 @@ export function buildHardwareUpdate(lab: Lab, guest: Guest, domain: DomainFacts,
     if (present && present.path !== path && !before.has(device))
       throw new UnmanagedObjectError(
         `domain ${guest.name} already has a disk at ${device} that was not attached by lab: ${present.path}`,
-        `to give that disk a device name that lab.yaml does not use, run: virsh edit ${guest.name}`,
+        advise(
+          'to give that disk a device name that lab.yaml does not use, run: ',
+          verbatim(`virsh edit ${guest.name}`),
+        ),
       );
     // Leave manually replaced disks alone.
     return present === undefined || present.path === before.get(device);

@@ -13,6 +13,7 @@ import type { PackageSpec } from '../../steps/package-names.ts';
 import type { BootReport } from '../checks/addresses.ts';
 import type { DomainEditOptions } from '../../formats/domain-file.ts';
 import type { buildGuestHardware } from './hardware.ts';
+import type { Hint } from '../../model/hint.ts';
 
 /** How QEMU runs guest CPUs: with KVM, or with much slower software emulation. */
 export type Accelerator = 'kvm' | 'emulation';
@@ -142,7 +143,7 @@ export interface HypervisorDriver {
   /** Reads the guests' accelerator, or undefined if none is defined. Omitted if the hypervisor offers no choice. */
   accelerator?(host: HostReader, lab: Lab): Promise<Accelerator | undefined>;
   /** Explains why `accelerator` returned `emulation`, as it does if any guest is emulated, and how to get KVM. */
-  readEmulationReason?(readers: HostReaders, lab: LabOnHost): Promise<string>;
+  readEmulationReason?(readers: HostReaders, lab: LabOnHost): Promise<Hint>;
   /** Checks that no other domain on the host uses one of this lab's names, UUIDs or MAC addresses. */
   requireNoConflicts(lab: LabOnHost): Task;
   /** Returns the changes that mount local directories in a running guest. Omitted if guests only receive copies. */

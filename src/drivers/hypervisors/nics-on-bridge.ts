@@ -10,6 +10,7 @@ import {
 } from '../checks/check.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HypervisorDriver } from './hypervisor-driver.ts';
+import { labRestart } from '../../model/hint.ts';
 
 /** The NICs that each running domain was started with, by domain name. */
 type Definitions = ReadonlyMap<string, { readonly interfaces: readonly { mac: string; bridge: string }[] }>;
@@ -39,7 +40,7 @@ export const nicsOnBridgeCheck = (
           : `${name} has no NIC with MAC address ${mac}`;
         const fix = {
           message: 'restart the guests to apply the network settings in lab.yaml',
-          command: 'lab down && lab up',
+          command: labRestart,
         };
         return brokenResult(message, { name: 'nic-on-wrong-bridge', message, fix });
       }

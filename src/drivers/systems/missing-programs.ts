@@ -1,4 +1,5 @@
 import type { RequiredProgram } from './system-driver.ts';
+import type { Hint } from '../../model/hint.ts';
 
 /** The programs that lab itself needs in every guest. adapt-image.pl lists the systemd manager as `systemd(1)`. */
 const basePrograms: readonly RequiredProgram[] = [
@@ -30,7 +31,7 @@ const distroFamilies = [
 /** The programs missing from an image, with a hint on how to add them. */
 export interface MissingImagePrograms {
   readonly names: readonly string[];
-  readonly hint: string;
+  readonly hint: Hint;
 }
 
 /**

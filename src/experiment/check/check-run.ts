@@ -1,6 +1,5 @@
 import { provisionLab } from '../../api/up.ts';
 import { toQuietSession } from '../../labs/session.ts';
-import { quoteArgv } from '../../model/quote.ts';
 import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
 import type { ExperimentRunner } from '../run/experiment.ts';
 import type { LabCheckpoint } from '../run/checkpoint.ts';
@@ -93,8 +92,8 @@ export interface CheckRunOptions extends MeasurementOptions {
   readonly only?: readonly string[];
   /** The guest that faults should target. The service is moved there first. */
   readonly on?: string;
-  /** Rewrites a `lab` command into the form that the user has to run. */
-  readonly localizeCommands: (command: string) => string;
+  /** Formats `lab check` with these arguments, as the user has to run it. */
+  readonly formatCheckCommand: (args: readonly string[]) => string;
 }
 
 /** Like `addOutcomeToReport`, but also fails the experiment if the scenario failed. */
@@ -156,14 +155,11 @@ export class CheckRun {
     const isKnownResource = this.tested.resources.some((candidate) =>
       [candidate, ...candidate.primitives].some(({ id }) => id === resource),
     );
-    const command = quoteArgv([
-      'lab',
-      'check',
+    const rerun = this.options.formatCheckCommand([
       ...(isKnownResource ? [resource] : []),
       ...(scenario === initialHealthScenarioName ? [] : ['--only', scenario]),
       ...(victim ? ['--on', victim] : []),
     ]);
-    const rerun = this.options.localizeCommands(command);
     const record = { from: Date.now(), to: Date.now(), ...observed, rerun };
     const outcome = judgeScenario(record, this.shared.policy);
     this.shared.finished.push(outcome);

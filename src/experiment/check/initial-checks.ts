@@ -27,6 +27,7 @@ import { judgeScenario } from '../verdict/policy.ts';
 import { describeViolation } from '../report/wording/violations.ts';
 import { startMeasurement } from '../run/measurement.ts';
 import { quoteArgv } from '../../model/quote.ts';
+import { formatSessionHint } from '../../labs/session.ts';
 
 /* The checks that `lab check` runs before injecting any fault. */
 
@@ -90,14 +91,14 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
 
 /** Reads what the other commands would call unhealthy. `reportConfigDifferences` has covered fencing. */
 async function readClusterErrors({ tested }: CheckRun): Promise<readonly Violation[]> {
-  const { lab, hosts } = tested.context;
+  const { session, lab, hosts } = tested.context;
   const problems = await readClusterProblems(lab, { host: tested.firstNode, on: (name) => hosts.host(name) });
   return listErrors(problems)
     .filter(({ area }) => area !== 'fencing')
     .map(({ message, fix }) => ({
       type: 'unhealthy',
       phase: 'setup',
-      detail: `${message}; ${formatProblemFix(fix, lab.guests)}`,
+      detail: `${message}; ${formatSessionHint(session, formatProblemFix(fix, lab.guests))}`,
     }));
 }
 

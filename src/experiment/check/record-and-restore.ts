@@ -8,9 +8,10 @@ import { canCreateCheckpoint } from '../run/checkpoint.ts';
 import { listOutOfMemoryGuests } from '../../api/diagnosis/diagnose-run.ts';
 import { runExperiment } from '../run/run-experiment.ts';
 import { createTestbed } from '../run/testbed.ts';
-import { emitNotice } from '../../labs/session.ts';
+import { emitNotice, formatSessionHint } from '../../labs/session.ts';
 import { describeOomKills } from '../../drivers/checks/memory.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labUp } from '../../model/hint.ts';
 
 /** A check whose cluster is ready. */
 interface OpenedCheck {
@@ -36,7 +37,7 @@ export async function recordAndRestore(
     work((run = new CheckRun(tested, runner, options, results.createListener(runner), shared)));
   const interruptHint = canCreateCheckpoint(context)
     ? undefined
-    : 'the last fault may still be active; to clear it, run: lab up';
+    : advise('the last fault may still be active; to clear it, run: ', labUp);
   const restore = async () => {
     // Restoring a VM also restores its count of OOM kills.
     if (!context.session.signal?.aborted) shared.outOfMemory.push(...(await listOutOfMemoryGuests(context)));
@@ -82,5 +83,5 @@ async function reportOomKills(
 ): Promise<void> {
   if (context.session.signal?.aborted) return;
   const message = describeOomKills([...shared.outOfMemory, ...(await listOutOfMemoryGuests(context))]);
-  if (message !== undefined) onEvent({ event: 'note', message });
+  if (message !== undefined) onEvent({ event: 'note', message: formatSessionHint(context.session, message) });
 }

@@ -1,6 +1,7 @@
 import { invalidInput } from '../../model/errors.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
-import { type SelectedResource, type CheckRun } from './check-run.ts';
+import type { SelectedResource, CheckRun } from './check-run.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /**
  * Resolves the user's resource IDs. An empty list selects every resource.
@@ -12,9 +13,11 @@ export function selectResources(
 ): readonly SelectedResource[] {
   const known = [...new Set(resources.flatMap((resource) => [resource, ...resource.primitives].map(({ id }) => id)))];
   if (known.length === 0) {
-    const hint =
-      'define resources under cluster.resources in lab.yaml (see docs/guides/pacemaker-resources.md); ' +
-      'to test fencing only, run: lab fence-test';
+    const hint = advise(
+      'define resources under cluster.resources in lab.yaml (see docs/guides/pacemaker-resources.md); ',
+      'to test fencing only, run: ',
+      labCommand('fence-test'),
+    );
     throw invalidInput('lab check', 'the cluster has no user-defined resources', hint);
   }
   const unknown = ids.find((id) => !known.includes(id));

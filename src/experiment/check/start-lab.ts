@@ -12,6 +12,7 @@ import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
 import { withLabAndWorkers } from '../run/worker-clusters.ts';
 import { type LabContext, assertRealGuests } from '../../labs/context.ts';
+import { labSsh, verbatim } from '../../model/hint.ts';
 
 const command = 'lab check';
 
@@ -48,7 +49,7 @@ export async function withConfirmedLab<T>(
     await confirmDestructiveCheck(context, options);
     // `lab up` would report this too, but only after its repairs.
     const outstanding = await findOutstandingRestoreError(context);
-    if (outstanding) throw new ClusterStartError(outstanding.message, outstanding.hint);
+    if (outstanding) throw new ClusterStartError(outstanding.message, outstanding.advice);
   });
   const workers = shared.fixTestLab ? [...shared.workers, shared.fixTestLab] : shared.workers;
   return withLabAndWorkers(session, { command, yes: options.yes, workers }, work);
@@ -68,7 +69,7 @@ export async function startLab(session: Session, yes?: boolean): Promise<RunFail
     if (error instanceof RunFailedError)
       return String(error.failedStepIds) === stepIds.resourcesHealthy ? undefined : error;
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
-    throw new ClusterStartError(error.message, error.hint);
+    throw new ClusterStartError(error.message, error.advice);
   }
 }
 
@@ -98,5 +99,5 @@ export async function openTestedCluster(
 export async function assertFailoverEnabled(tested: ClusterUnderTest): Promise<void> {
   const off = (await tested.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
   if (off)
-    throw new LabError(`failover is disabled: ${off.message}`, `lab ssh ${tested.nodes[0] ?? ''} -- ${off.undo}`);
+    throw new LabError(`failover is disabled: ${off.message}`, verbatim(labSsh(tested.nodes[0] ?? ''), ` ${off.undo}`));
 }

@@ -5,6 +5,7 @@ import { getClusterTestAdapter } from '../clusters/index.ts';
 import type { ResourceInstance, ClusterAdminScripts } from '../clusters/cluster-tools.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { getDrivers } from '../../drivers/index.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /** Returns the targeted resource instance. Only valid for a resource fault. */
 const getTargetInstance = ({ instance }: FaultRequest): ResourceInstance =>
@@ -35,7 +36,11 @@ function getAdminOperation<Key extends keyof ClusterAdminScripts>(request: Fault
   const operation = administration[key];
   if (operation === undefined) {
     const message = `this fault requires Pacemaker, but ${service?.name ?? 'the service'} runs as plain systemd units`;
-    throw invalidInput('lab fault', message, 'to stop the units on one guest, run: lab fault stop-cluster GUEST');
+    throw invalidInput(
+      'lab fault',
+      message,
+      advise('to stop the units on one guest, run: ', labCommand('fault', 'stop-cluster', 'GUEST')),
+    );
   }
   const { name, cluster } = getTargetGuest(request);
   if (!cluster) throw invalidInput('lab fault', `${name} is not a cluster node`);

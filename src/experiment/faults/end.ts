@@ -1,6 +1,6 @@
 import type { Guest } from '../../config/lab.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
-import { appendLabSelectionFlags, assertNotInterrupted, awaitWithProgress } from '../../labs/session.ts';
+import { assertNotInterrupted, awaitWithProgress } from '../../labs/session.ts';
 import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { readSystemdBootState } from '../../facts/machine.ts';
@@ -9,6 +9,7 @@ import { flatMapAsync } from '../../util/async-arrays.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
 import { clearAllFaults } from './inject.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 const bootTimeoutMs = 600_000;
 
@@ -28,7 +29,7 @@ async function awaitBoot(context: LabContext, guest: Guest): Promise<void> {
   assertNotInterrupted(session);
   throw new LabError(
     `the faults are cleared, but ${guest.name} has not booted`,
-    `to investigate, run: ${appendLabSelectionFlags(`lab console ${guest.name}`, session)}`,
+    advise('to investigate, run: ', labCommand('console', guest.name)),
   );
 }
 

@@ -4,6 +4,7 @@ import { invalidInput } from '../../model/errors.ts';
 import { buildPacketDropCommands, renderNftMacSet } from './network.ts';
 import { buildProcessThrottleCommands } from './process.ts';
 import type { Lab } from '../../config/lab.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /**
  * Returns a shell command that prints the fence daemon's PID.
@@ -16,7 +17,7 @@ function fenceDaemonPidScript(lab: Lab): string {
   throw invalidInput(
     'lab fault',
     message,
-    'to slow down an emulated fence device instead, run: lab fault device GUEST slow',
+    advise('to slow down an emulated fence device instead, run: ', labCommand('fault', 'device', 'GUEST', 'slow')),
   );
 }
 
@@ -64,8 +65,10 @@ export const fencingFaults = {
       if (!misbehaviour) {
         const deviceNames = lab.fencing.device.join(', ');
         const message = `this fault requires an emulated fence device, but the lab uses "${deviceNames}"`;
-        const hint =
-          'set fencing.device to an emulated device such as "ipmi" in lab.yaml, or run: lab fault silent-fencing';
+        const hint = advise(
+          'set fencing.device to an emulated device such as "ipmi" in lab.yaml, or run: ',
+          labCommand('fault', 'silent-fencing'),
+        );
         throw invalidInput('lab fault device', message, hint);
       }
       const { kinds, argv } = misbehaviour;

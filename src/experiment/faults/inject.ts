@@ -11,11 +11,12 @@ import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
 import { assertNoOtherExperiment } from '../../labs/lab-lock.ts';
 import { assertLabOwnership } from '../../api/run-chapters.ts';
-import { appendLabSelectionFlags, awaitWithProgress } from '../../labs/session.ts';
+import { awaitWithProgress } from '../../labs/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
 import { hasContainerGuests, type Lab } from '../../config/lab.ts';
 import { type LabContext, assertRealGuests } from '../../labs/context.ts';
+import { advise, labCommand, labUp } from '../../model/hint.ts';
 
 export interface FaultOptions {
   /**
@@ -62,7 +63,7 @@ async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: rea
     const host = hosts.host(guest.host);
     const [state, owner] = await Promise.all([readState(host, guest), readOwner(host, guest)]);
     if (state !== undefined && owner !== lab.name)
-      throw createUnmanagedError(`domain ${guest.name}`, owner, guest.name);
+      throw createUnmanagedError(`domain ${guest.name}`, owner, [guest.name]);
   }
 }
 
@@ -70,10 +71,7 @@ async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: rea
 async function assertTargetRunning({ lab, hosts, session }: LabContext, [target]: readonly string[]): Promise<void> {
   const guest = lab.guests.find(({ name }) => name === target);
   if (!guest || isDomainAlive(await getDrivers(lab).hypervisor.readState(hosts.host(guest.host), guest))) return;
-  throw new RefusedError(
-    `${guest.name} is not running`,
-    `to start it, run: ${appendLabSelectionFlags('lab up', session)}`,
-  );
+  throw new RefusedError(`${guest.name} is not running`, advise('to start it, run: ', labUp));
 }
 
 /** Converts an option value to its command-line form: a string, or true for a flag. */
@@ -249,7 +247,10 @@ async function readActiveInstance(context: LabContext, resource: string): Promis
   assertResourceExists(view, resource);
   const [instance] = listActiveInstances(view, resource);
   if (instance) return instance;
-  throw new LabError(`${resource} is not running on any guest`, `to wait for it to start, run: lab wait ${resource}`);
+  throw new LabError(
+    `${resource} is not running on any guest`,
+    advise('to wait for it to start, run: ', labCommand('wait', resource)),
+  );
 }
 
 /**

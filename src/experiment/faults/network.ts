@@ -12,6 +12,7 @@ import {
 import { assertDefined } from '../../util/assert-defined.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { sh } from '../../model/sh.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /**
  * Renders the guests' MAC addresses as an nft(8) set.
@@ -135,7 +136,7 @@ export const networkFaults = {
         throw invalidInput(
           'lab fault cut',
           found,
-          'specify two groups of guests, as in: lab fault cut GUEST,GUEST GUEST',
+          advise('specify two groups of guests, as in: ', labCommand('fault', 'cut', 'GUEST,GUEST', 'GUEST')),
         );
       }
       const forwardRules = buildMatchRules(request, from, to ?? others);

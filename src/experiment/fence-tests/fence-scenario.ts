@@ -7,6 +7,7 @@ import type { NodesOnlyLab } from '../../config/nodes.ts';
 import { type InvalidInputError, invalidInput } from '../../model/errors.ts';
 import type { FenceTestObserver } from './fence-test-observer.ts';
 import { getFaultByName } from '../faults/all.ts';
+import type { Hint } from '../../model/hint.ts';
 
 /** The first phase of a fence test: a fault and the expected reaction. The second phase recovers with `lab up`. */
 export interface FenceScenario {
@@ -32,7 +33,7 @@ export interface FenceScenario {
   readonly run: (observer: FenceTestObserver) => Promise<void>;
 }
 
-export const createFenceTestInputError = (message: string, hint: string): InvalidInputError =>
+export const createFenceTestInputError = (message: string, hint: Hint): InvalidInputError =>
   invalidInput('lab fence-test', message, hint);
 
 /**

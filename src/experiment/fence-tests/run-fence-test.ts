@@ -35,6 +35,7 @@ import { checkReboots } from '../verdict/checkers/reboots.ts';
 import { describeViolation } from '../report/wording/violations.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labCommand, labUp } from '../../model/hint.ts';
 
 /** The result of a live fence test. `lab fence-test --json` prints it, so do not rename its keys. */
 export interface FenceTestSummary {
@@ -88,7 +89,7 @@ export function runLiveFenceTest(
     if (options.dryRun) {
       if (!isManualCluster) await assertLabUpToDate(context);
       const chapter = faultChapter(observe(context), scenario, () => Promise.resolve(''));
-      await runChapters(context, [chapter], { dryRun: true, command: 'lab up' });
+      await runChapters(context, [chapter], { dryRun: true, command: labUp });
       return undefined;
     }
     await assertLabOwnership(context);
@@ -119,8 +120,11 @@ async function readManualCluster(lab: Lab, readers: HostReaders): Promise<NodesO
   if (found.guests.length === 0)
     throw new LabError(
       `this test requires a running cluster, but none was found in ${lab.name}`,
-      'start your cluster, for example with pcs cluster start --all; ' +
-        'to test only the fence device, run: lab fence-test',
+      advise(
+        'start your cluster, for example with pcs cluster start --all; ',
+        'to test only the fence device, run: ',
+        labCommand('fence-test'),
+      ),
     );
   // Only a cluster created by lab mounts the shared disk.
   return lab.storage ? { ...found, sharedDirectory: undefined } : found;
@@ -139,7 +143,7 @@ export async function runFenceExperiment(
   const { failures, report } = await runExperiment(createTestbed(context), {
     name,
     command: rerunCommand,
-    interruptHint: 'a guest may have left the cluster; to make it rejoin, run: lab up',
+    interruptHint: advise('a guest may have left the cluster; to make it rejoin, run: ', labUp),
     scenario: (runner) => injectAndRecover(context, observer, scenario, runner, successes),
   });
   const passed = failures.length === 0;
@@ -182,7 +186,7 @@ async function injectAndRecover(
     return describeSurvival(observer);
   };
   const faultError = await captureFailure(runFault, (work) =>
-    runChapters(context, [faultChapter(observer, scenario, work)], { yes: true, command: 'lab up' }),
+    runChapters(context, [faultChapter(observer, scenario, work)], { yes: true, command: labUp }),
   );
   if (!faultError) successes.push(describeSurvival(observer));
   // The fault was never injected, so there is nothing to repair.
@@ -257,7 +261,7 @@ async function runRecovery(
     return runChapters(context, [recovery], {
       ...options,
       destructionHeading: `lab up will remove the following from ${context.lab.name}`,
-      command: 'lab up',
+      command: labUp,
       mayRerunSteps: true,
     });
   });
@@ -282,7 +286,14 @@ function verifyWith(observer: FenceTestObserver, id: string, title: string, work
       } catch (error) {
         if (!(error instanceof AnomalyError)) throw error;
         const { layer, message } = error;
-        return { passed: false, layer, message, hint: 'to recover all guests, run: lab up', measured, transcript };
+        return {
+          passed: false,
+          layer,
+          message,
+          hint: advise('to recover all guests, run: ', labUp),
+          measured,
+          transcript,
+        };
       }
     },
   };
@@ -344,5 +355,5 @@ async function assertLabUpToDate(context: LabContext): Promise<void> {
   const more = missing.length > 3 ? `, and ${missing.length - 3} more` : '';
   const titles = `${missing.slice(0, 3).join('; ')}${more}`;
   const message = `cannot run the fence test until ${lab.name} matches lab.yaml; steps still to apply: ${titles}`;
-  throw new LabError(message, 'to apply these steps, run: lab up');
+  throw new LabError(message, advise('to apply these steps, run: ', labUp));
 }

@@ -1,5 +1,4 @@
 import type { NodesOnlyLab } from '../../config/nodes.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import { keepsQuorumWithout } from '../../drivers/clusters/quorum.ts';
 import { createCrashScenario, type faultNameByCrashMethod } from './scenarios/crash.ts';
 import { createCutLinkScenario } from './scenarios/cut-link.ts';
@@ -7,6 +6,7 @@ import { createFenceRequestScenario } from './scenarios/fence-request.ts';
 import { createFenceRaceScenario } from './scenarios/partition.ts';
 import { createFenceTestInputError, type FenceScenario } from './fence-scenario.ts';
 import type { LabSelector } from '../../labs/find-lab.ts';
+import { advise, labCommand, labUp } from '../../model/hint.ts';
 
 /** The `lab fence-test` options that select a live scenario and control how it fences. */
 export interface FenceScenarioOptions {
@@ -51,7 +51,7 @@ export function selectFenceScenario(
   if (removedGuest)
     throw createFenceTestInputError(
       `${removedGuest.name} was removed from lab.yaml but still exists`,
-      `to remove it, run: ${appendLabSelectionFlags('lab up', session)}`,
+      advise('to remove it, run: ', labUp),
     );
   if (options.partition) return createFenceRaceScenario(lab);
   if (options.cutLink !== undefined) return createCutLinkScenario(lab, options.cutLink);
@@ -64,8 +64,7 @@ export function selectFenceScenario(
   if (victim && !keepsQuorumWithout(lab, victim))
     throw createFenceTestInputError(
       `${survivor.name} would lose quorum without ${victim.name}, which cluster.auto_tie_breaker favours`,
-      'to fence the other node instead, run: ' +
-        appendLabSelectionFlags(`lab fence-test --real ${survivor.name}`, session),
+      advise('to fence the other node instead, run: ', labCommand('fence-test', '--real', survivor.name)),
     );
   return scenario;
 }

@@ -68,7 +68,7 @@ export class ClusterUnderTest {
       return quorate ? undefined : 'the cluster has no quorum';
     };
     const { guest, view } = await pollClusterView(context, notReady, timeoutMs).catch((error: unknown) => {
-      throw error instanceof NoClusterError ? invalidInput(command, error.message, error.hint) : error;
+      throw error instanceof NoClusterError ? invalidInput(command, error.message, error.advice) : error;
     });
     const resources = await inspection.resources(context.hosts.host(guest.name));
     assertValidExpectations(context.lab, resources);

@@ -21,6 +21,7 @@ import type { RequestSource } from '../clients/request-source.ts';
 import { addOutcomeToReport } from '../run/report-verdicts.ts';
 import { judgeScenario } from '../verdict/policy.ts';
 import { listGuestsWhereActive } from '../clusters/instances.ts';
+import { advise, labUp } from '../../model/hint.ts';
 
 /** A cluster, and how it is measured and judged. */
 export interface SequenceTarget {
@@ -102,7 +103,7 @@ export async function runFaultSequence(
     if (needsAll && reasons.length > 0) throw new LabError(reasons.join('; '));
     if (injected.length === 0) throw new LabError('no faults were injected');
   }
-  const interruptHint = 'the last fault may still be active; to clear it, run: lab up';
+  const interruptHint = advise('the last fault may still be active; to clear it, run: ', labUp);
   const result = await runExperiment(createTestbed(tested.context), { ...experiment, interruptHint, scenario });
   // The cluster is not repaired after a violation, but no fault may outlive the run.
   await clearAllFaults(tested.context);

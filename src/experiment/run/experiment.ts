@@ -4,6 +4,7 @@ import type { RunningClients } from '../clients/start-clients.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { TestOutputLine, ReportContents } from '../report/data.ts';
 import type { Recording } from './recording.ts';
+import type { Hint } from '../../model/hint.ts';
 
 /** Anything that `runExperiment` records and writes a report about. */
 export interface Experiment {
@@ -20,7 +21,7 @@ export interface Experiment {
   /** If set, the experiment gets no page of its own, and its timeline becomes part of this runner's report. */
   readonly parent?: ExperimentRunner;
   /** Explains what an interrupted scenario may leave behind and how to repair it. */
-  readonly interruptHint?: string;
+  readonly interruptHint?: Hint;
   /** Receives each line that the scenario logs, and its time in milliseconds since the experiment started. */
   readonly onLine?: (text: string, ms: number) => void;
   /** Set if the experiment neither passes nor fails. */

@@ -36,6 +36,7 @@ import type { RequestSource } from '../clients/request-source.ts';
 import { collectRequests } from './measurement.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import { toQuietContext } from '../../labs/context.ts';
+import { labUp } from '../../model/hint.ts';
 
 /** The long interval applies while the cluster is idle. */
 const sampleIntervalMs = { short: 300, long: 750 };
@@ -334,7 +335,7 @@ export class HistoryRecorder {
  */
 export async function startClusterNodes({ context, nodes }: ClusterUnderTest): Promise<void> {
   const quiet = { ...toQuietContext(context), pause: Math.max(context.pause, minStartPollMs) };
-  const options = { yes: true, brief: true, mayRerunSteps: true, command: 'lab up' };
+  const options = { yes: true, brief: true, mayRerunSteps: true, command: labUp };
   await runChapters(quiet, selectRestartChapters(buildUpChapters(context), false), options);
   // The chapters do not start a manually built cluster that is down on every guest.
   const { view } = getDrivers(context.lab).cluster;

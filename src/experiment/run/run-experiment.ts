@@ -10,6 +10,7 @@ import type { Recording } from './recording.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import { describeClusterEvent } from '../history/events.ts';
 import { writeTrackedFile, appendToTrackedFile } from '../report/manifest.ts';
+import { joinOptionalHints } from '../../model/hint.ts';
 
 /** The cluster on which an experiment runs. */
 export interface Testbed extends Pick<ExperimentRunner, 'startCpuPressureMeter' | 'environment'> {
@@ -98,8 +99,7 @@ function createJepsenLog(directory: string, number: number): (line: JepsenHistor
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {
-  const hints = [experiment.interruptHint, `see ${report}`].filter(Boolean);
-  return new InterruptedError(error.message, hints.join('\n  '));
+  return new InterruptedError(error.message, joinOptionalHints([experiment.interruptHint, `see ${report}`], '\n  '));
 }
 
 /** Returns one message for each distinct resource action failure. */

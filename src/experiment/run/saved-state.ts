@@ -1,8 +1,9 @@
 import { deleteSnapshot, hasSnapshot, listSnapshots, saveSnapshot } from '../../api/snapshot.ts';
 import { clearRestoreDue, recordRestoreDue } from '../../api/preflight/outstanding-restore.ts';
-import { appendLabSelectionFlags, emitNotice, type Session } from '../../labs/session.ts';
+import { emitNotice, type Session, formatSessionHint } from '../../labs/session.ts';
 import { InterruptedError, isExpectedFailure, LabError } from '../../model/errors.ts';
 import { type LabContext, toQuietContext } from '../../labs/context.ts';
+import { advise, labCommand, labUp, joinHints } from '../../model/hint.ts';
 
 /** The guests' files were restored, but the cluster did not become healthy. */
 export class UnhealthyAfterRestoreError extends LabError {}
@@ -10,7 +11,7 @@ export class UnhealthyAfterRestoreError extends LabError {}
 /** Wraps the failure of a restored cluster to start. Other errors, such as Ctrl-C, are thrown unchanged. */
 export function throwUnhealthyAfterRestore(error: unknown): never {
   if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
-  throw new UnhealthyAfterRestoreError(error.message, error.hint);
+  throw new UnhealthyAfterRestoreError(error.message, error.advice);
 }
 
 /** The experiments that save the user's state, by the prefix of their snapshots. */
@@ -18,15 +19,18 @@ const commands = { check: 'lab check', test: 'lab test', random: 'lab fault rand
 export type SavedStatePurpose = keyof typeof commands;
 
 const describeLeftoverSnapshot = (name: string) =>
-  [
-    `an earlier run left behind snapshot "${name}", which contains the lab's state from before that run`,
-    `  to restore it, run: lab snapshot restore ${name}`,
-    `  to delete it, run: lab snapshot delete ${name}`,
-  ].join('\n');
+  joinHints(
+    [
+      `an earlier run left behind snapshot "${name}", which contains the lab's state from before that run`,
+      advise('  to restore it, run: ', labCommand('snapshot', 'restore', name)),
+      advise('  to delete it, run: ', labCommand('snapshot', 'delete', name)),
+    ],
+    '\n',
+  );
 
 export function notifyHowToRestore(session: Session, snapshot: string): void {
-  const command = appendLabSelectionFlags(`lab snapshot restore ${snapshot}`, session);
-  emitNotice(session, `to return the guests to their state from before the tests, run: ${command}`);
+  const command = labCommand('snapshot', 'restore', snapshot);
+  emitNotice(session, advise('to return the guests to their state from before the tests, run: ', command));
 }
 
 /** Returns a quiet context for cleanup, which goes on until a forced stop. */
@@ -71,8 +75,8 @@ export class SavedState {
 
   /** A forced stop also ends any restore, and leaves the snapshot behind. */
   readonly #printRestoreHint = (): void => {
-    const command = appendLabSelectionFlags(`lab snapshot restore ${this.name} --yes`, this.#session);
-    emitNotice(this.#session, `the lab has not been restored; to restore it, run: ${command}`);
+    const command = labCommand('snapshot', 'restore', this.name, '--yes');
+    emitNotice(this.#session, advise('the lab has not been restored; to restore it, run: ', command));
   };
 
   /**
@@ -87,14 +91,16 @@ export class SavedState {
     } catch (error) {
       if (!isExpectedFailure(error)) throw error;
       if (!(error instanceof UnhealthyAfterRestoreError)) return this.describeFailedRestore(error);
-      if (wasHealthy) errorMessage = `${error.message}; fix the cause, then run: lab up`;
+      if (wasHealthy)
+        errorMessage = formatSessionHint(this.#session, advise(`${error.message}; fix the cause, then run: `, labUp));
     }
     await this.remove(context);
     return errorMessage;
   }
 
   describeFailedRestore({ message }: Error): string {
-    return `${message}; to retry, run: lab snapshot restore ${this.name}`;
+    const retry = labCommand('snapshot', 'restore', this.name);
+    return formatSessionHint(this.#session, advise(`${message}; to retry, run: `, retry));
   }
 
   /** Deletes the snapshot, even after a forced stop. */

@@ -7,6 +7,7 @@ import { prepareTestEnvironment } from '../programs/test-environment.ts';
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 import { canRunInContainers } from '../../drivers/driver-selection.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /** Creates a testbed from a lab in its current state. The context must stay open until the experiment ends. */
 export const createTestbed = (context: LabContext): Testbed => ({
@@ -23,8 +24,11 @@ export const createTestbed = (context: LabContext): Testbed => ({
 export async function warnIfEmulated({ session, lab, hosts }: LabContext): Promise<boolean> {
   const accelerator = await getDrivers(lab).hypervisor.accelerator?.(hosts.host(getPrimaryGuest(lab).host), lab);
   if (accelerator !== 'emulation') return false;
-  const hint = 'to create a new lab with containers, which run at native speed, run: lab up --hypervisor container';
+  const hint = advise(
+    'to create a new lab with containers, which run at native speed, run: ',
+    labCommand('up', '--hypervisor', 'container'),
+  );
   const warning = 'the guests are running under slow software emulation, so tests may miss race conditions';
-  emitNotice(session, canRunInContainers(lab) ? `${warning}\n  ${hint}` : warning);
+  emitNotice(session, canRunInContainers(lab) ? advise(`${warning}\n  `, hint) : warning);
   return true;
 }

@@ -10,6 +10,7 @@ import { ClusterStartError, isExpectedFailure, LabError, readIfReachable, RunFai
 import { SavedState, throwUnhealthyAfterRestore, toCleanupContext } from '../run/saved-state.ts';
 import { createSnapshotNameReader, readTestSnapshotNames, rethrowAsStartError } from './resettable-cluster.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { labUp } from '../../model/hint.ts';
 
 /* Tests reset the guests, so whatever the user has changed in them is saved first. */
 
@@ -32,7 +33,7 @@ export async function prepareToSave(session: Session, yes: boolean | undefined):
     // Without snapshots, the reset itself is refused.
     if (!canSnapshot(context) || (await isLabMissing(context))) return undefined;
     const outstanding = await findOutstandingRestoreError(context);
-    if (outstanding) throw new ClusterStartError(outstanding.message, outstanding.hint);
+    if (outstanding) throw new ClusterStartError(outstanding.message, outstanding.advice);
     // An enclosing `lab test` has saved the user's state.
     if (await isRestoreDue(context)) return undefined;
     const testSnapshots = await readTestSnapshotNames(context);
@@ -93,7 +94,7 @@ export async function keepUserState(session: Session, yes: boolean | undefined):
     const context = toCleanupContext(opened);
     // Resources that were not running before may never start.
     const start = () =>
-      restartCluster(context, { command: 'lab up', yes: true }, wasHealthy).catch(throwUnhealthyAfterRestore);
+      restartCluster(context, { command: labUp, yes: true }, wasHealthy).catch(throwUnhealthyAfterRestore);
     return saved.removeAfter(context, restoreWithoutPrompt(context, saved.name, {}, start), wasHealthy);
   }
   return {

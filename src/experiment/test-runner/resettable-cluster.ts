@@ -33,6 +33,7 @@ import { buildSshMultiplexingArgs, getCallLogPath, prepareTestEnvironment } from
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import { type LabContext, toQuietContext } from '../../labs/context.ts';
+import { labCommand, labUp } from '../../model/hint.ts';
 
 /**
  * Returns the name of the clean cluster's snapshot, derived from lab.yaml and every file and image it references.
@@ -197,7 +198,7 @@ async function refreshMounts(context: LabContext, part: 'shares' | 'copies'): Pr
   const chapters = selectMountChapters(buildUpChapters(context), part);
   if (chapters.length === 0) return;
   await confirmFilesOutsideProject(context, {});
-  await runChapters(toQuietContext(context), chapters, { command: 'lab up', brief: true });
+  await runChapters(toQuietContext(context), chapters, { command: labUp, brief: true });
 }
 
 /**
@@ -215,7 +216,7 @@ async function didRestoreSucceed(restore: Promise<void>): Promise<boolean> {
 
 /** Converts a failure to open the lab, whose exit code of 1 would mean that a test has failed. */
 export const toStartError = (error: unknown): unknown =>
-  isExpectedFailure(error) && error.exitCode === 1 ? new ClusterStartError(error.message, error.hint) : error;
+  isExpectedFailure(error) && error.exitCode === 1 ? new ClusterStartError(error.message, error.advice) : error;
 
 /** Returns an error handler that reports an expected failure, and then throws a `ClusterStartError`. */
 export const rethrowAsStartError =
@@ -223,7 +224,7 @@ export const rethrowAsStartError =
   (error: unknown): never => {
     if (!isExpectedFailure(error)) throw error;
     // A failed run has already reported its cause through events.
-    if (!(error instanceof RunFailedError)) emitNotice(session, error.explain(String));
+    if (!(error instanceof RunFailedError)) emitNotice(session, error.explain());
     throw Object.assign(new ClusterStartError(message), { cause: error });
   };
 
@@ -293,5 +294,5 @@ async function saveAndPruneSnapshots(context: LabContext, snapshot: string): Pro
 async function restoreWithVerboseRetry(context: LabContext, snapshot: string): Promise<void> {
   const yes = { yes: true };
   if (!(await didRestoreSucceed(restoreSnapshot(toQuietContext(context), snapshot, yes))))
-    await restoreSnapshot(context, snapshot, { ...yes, command: 'lab test' });
+    await restoreSnapshot(context, snapshot, { ...yes, command: labCommand('test') });
 }

@@ -21,6 +21,7 @@ import {
 import sendImage from './send-image.sh';
 import copyCachedImageScript from './copy-cached-image.sh';
 import { typicalRootfsBytes } from '../../steps/images/debian-image.ts';
+import { advise, otherLabCommand } from '../../model/hint.ts';
 
 /*
  * The cache can be deleted at any time, so each image is built in the lab's directory and the lab uses only that
@@ -92,7 +93,11 @@ function wrapAsRoot(machine: SandboxMachine, changes: readonly Change[]): readon
 
 const explainDiskFull = ({ stderr }: CommandResult) =>
   /No space left on device|Disk quota exceeded/.test(stderr)
-    ? 'to free up space, run: lab prune; or set "directory" in lab.yaml to a path on a larger disk'
+    ? advise(
+        'to free up space, run: ',
+        otherLabCommand('prune'),
+        '; or set "directory" in lab.yaml to a path on a larger disk',
+      )
     : undefined;
 
 /** Copies an image from the cache. The files are hard-linked, so they use no extra disk space. */

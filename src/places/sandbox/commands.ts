@@ -13,10 +13,11 @@ import { prepareProvisioning, checkMachineAfterPlan } from '../../api/up.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import type { LabContext, OpenContextOptions } from '../../labs/context.ts';
 import type { Lab } from '../../config/lab.ts';
-import { chapterIds } from '../../model/ids.ts';
 import { chapter } from '../../steps/chapter.ts';
 import { ensureSandboxStopped } from './host/stop.ts';
 import { removeSandbox } from './remove.ts';
+import { labCommand } from '../../model/hint.ts';
+import { hostsChapterId } from '../../model/ids.ts';
 
 /**
  * Like `withLabContext`, but also passes the sandbox to `work`.
@@ -39,9 +40,9 @@ export function withSandboxContext<T>(
 export function startSandbox(session: Session, options: CommonRunOptions): Promise<void> {
   const work = async (opened: LabContext) => {
     const context = await prepareProvisioning(opened, options);
-    const running = runChapters(context, selectChaptersById(buildUpChapters(context), [chapterIds.hosts]), {
+    const running = runChapters(context, selectChaptersById(buildUpChapters(context), [hostsChapterId]), {
       ...options,
-      command: 'lab sandbox up',
+      command: labCommand('sandbox', 'up'),
       mayBeAbsent: true,
     });
     await (options.dryRun ? checkMachineAfterPlan(context, running) : running);
@@ -56,13 +57,17 @@ export const stopSandbox = (session: Session): Promise<void> =>
     const pid = await readRunningPid(context.hosts.host(sandbox.machine.name), sandbox);
     const guests = pid === undefined ? [] : [await buildStopGuestsChapter(context)];
     await runChapters(context, [...guests, stopSandboxChapter(listChapterSteps(guests), context.lab)], {
-      command: 'lab sandbox down',
+      command: labCommand('sandbox', 'down'),
     });
   });
 
 /** Deletes the sandbox and all its guests after asking for approval. */
 export function destroySandbox(session: Session, { yes }: CommonRunOptions = {}): Promise<void> {
-  const runOptions = { yes, command: 'lab sandbox destroy', destructionHeading: 'lab sandbox destroy will remove' };
+  const runOptions = {
+    yes,
+    command: labCommand('sandbox', 'destroy'),
+    destructionHeading: 'lab sandbox destroy will remove',
+  };
   return withSandboxContext(session, (context) => removeSandbox(context, runOptions), {
     destroys: true,
   });

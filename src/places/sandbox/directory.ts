@@ -17,8 +17,9 @@ import { sandboxCreatorFilePath, getSandboxPaths, type SandboxPaths } from './ho
 import { readSandboxLabNames } from './labs.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { filterUnapproved, recordApprovals, requestApproval } from '../../api/preflight/outside-files.ts';
-import { appendLabSelectionFlags, type ResolvedSession } from '../../labs/session.ts';
+import type { ResolvedSession } from '../../labs/session.ts';
 import type { ApprovalOptions } from '../../labs/context.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /*
  * A sandbox mounts, runs and deletes whatever it finds in its state and cache, and an untrusted lab.yaml can point
@@ -107,8 +108,10 @@ export async function assertDirectoryTrusted(context: DirectoryContext, machine:
     getLabFilePath(session.chosen),
     `refusing to use the directory ${directory} on ${formatHostName(machine.name)}: ` +
       `lab has no record of creating ${found}, which could expose your files to the guests`,
-    'remove "directory" from lab.yaml, or set it to an empty directory; only if you created these files yourself, ' +
-      `run: ${appendLabSelectionFlags(`lab up --adopt ${lab.name}`, session)}`,
+    advise(
+      'remove "directory" from lab.yaml, or set it to an empty directory; only if you created these files yourself, ',
+      advise('run: ', labCommand('up', '--adopt', lab.name)),
+    ),
   );
 }
 

@@ -6,10 +6,11 @@ import { assertSandboxRequirements, assertSupportedCpu } from './host/requiremen
 import { listSandboxPackages } from './host/steps.ts';
 import { assertUserLimits } from './host/user-limits.ts';
 import { readRunningPid } from './running-pid.ts';
-import { appendLabSelectionFlags, emitNotice, type Session } from '../../labs/session.ts';
+import { emitNotice, type Session } from '../../labs/session.ts';
 import { canRunInContainers } from '../../drivers/driver-selection.ts';
 import { getOuterSandboxLab } from './outer-lab.ts';
 import type { HostPool } from '../../model/host.ts';
+import { advise, labCommand, labUp, chainCommands, joinHints } from '../../model/hint.ts';
 
 /* Checks that a machine can run a lab's sandbox. */
 
@@ -18,25 +19,24 @@ export async function assertSandboxCanStart(session: Session, lab: Lab, hosts: H
   const [sandbox] = listSandboxHosts(lab);
   const machine = hosts.host(sandbox.machine.name);
   if ((await readRunningPid(machine, sandbox)) !== undefined) return;
-  const { file, name, host } = session;
   if (await isSandboxPartlyDeleted(machine, sandbox))
     throw new LabError(
       `the lab ${lab.name} is damaged: files are missing from ${sandbox.state}`,
-      `to remove what is left, run: ${appendLabSelectionFlags('lab destroy', { file, name, host })}`,
+      advise('to remove what is left, run: ', labCommand('destroy')),
     );
-  const containerCommand = appendLabSelectionFlags('lab up', { ...session, hypervisor: 'container' });
+  const containerCommand = labCommand('up', '--hypervisor', 'container');
   const vms = { containerCommand: canRunInContainers(lab) ? containerCommand : undefined };
   await assertSupportedCpu(machine, hasContainerGuests(lab) ? undefined : vms);
   const noKvm = hasContainerGuests(lab) ? undefined : await diagnoseKvmAccess(machine);
   if (noKvm) {
-    const restart = ['lab sandbox down', 'lab up'].map((call) => appendLabSelectionFlags(call, { file, name, host }));
+    const restart = chainCommands(labCommand('sandbox', 'down'), labUp);
     const lines = [
       `${noKvm.message}, so the guests will be slow`,
       noKvm.hint,
-      `to switch to KVM afterwards, run: ${restart.join(' && ')}`,
-      ...(canRunInContainers(lab) ? ['to use containers instead, run: lab up --hypervisor container'] : []),
+      advise('to switch to KVM afterwards, run: ', restart),
+      ...(canRunInContainers(lab) ? [advise('to use containers instead, run: ', containerCommand)] : []),
     ];
-    emitNotice(session, lines.join('\n  '));
+    emitNotice(session, joinHints(lines, '\n  '));
   }
   await assertSandboxRequirements(
     machine,

@@ -23,19 +23,20 @@ import { readDom0SshTarget } from './dom0/steps.ts';
 import { readRemoteMachine, getLocalMachine, applyDirectoryOverride } from './machines.ts';
 import { findOtherUserSandboxHint } from './running-sandboxes.ts';
 import { assertDirectoryTrusted } from './directory.ts';
-import { type ResolvedSession, appendLabSelectionFlags, type Session } from '../../labs/session.ts';
+import type { ResolvedSession, Session } from '../../labs/session.ts';
 import { createLabConnections } from '../lab-connections.ts';
 import type { Discovery, LabConnections, PlaceProvider } from '../../labs/place.ts';
 import { isWithin, uplinkSubnet } from './host/routes.ts';
 import { listSandboxLabs } from './list.ts';
 import { getOuterSandboxLab } from './outer-lab.ts';
 import { createSandboxPlace } from './place.ts';
+import { advise, labCommand, labCommandWith } from '../../model/hint.ts';
 
 /**
  * Provides the hosts that lab creates itself. Normally each is a sandbox host with its own namespaces. With Xen,
  * the lab's host is a dom0 in a VM that runs on the only sandbox host.
  */
-export const provider: PlaceProvider = {
+export const sandboxProvider: PlaceProvider = {
   async discover(lab, session, entry) {
     assertSameDirectory(lab, session, entry);
     const login = getMachineLogin(lab);
@@ -149,7 +150,7 @@ function assertSandboxSupportsLab(lab: Lab, session: ResolvedSession, discovery:
  */
 function createHypervisorMismatchError(lab: Lab, existing: string, session: ResolvedSession): InvalidInputError {
   const message = `cannot switch the existing lab ${lab.name} from "${existing}" to "${lab.hypervisor}"`;
-  const hint = formatRecreateHint(session);
+  const hint = recreateHint;
   if (session.hypervisor) return invalidInput('--hypervisor', message, hint);
   return toInvalidInputError(lab.getFile().yaml, [{ path: ['hypervisor'], message, hint }]);
 }
@@ -162,7 +163,7 @@ function assertSameDirectory(lab: Lab, session: ResolvedSession, entry: LabRegis
     getLabFilePath(session.chosen),
     `cannot change the directory of the existing lab ${lab.name} ` +
       `from ${formatDirectory(entry.directory)} to ${formatDirectory(lab.directory)}`,
-    `changing this setting requires recreating the lab; to destroy the lab, run: ${formatDestroyCommand(entry)}`,
+    advise('changing this setting requires recreating the lab; to destroy the lab, run: ', formatDestroyCommand(entry)),
   );
 }
 
@@ -177,8 +178,11 @@ function getMachineLogin(lab: Lab): SandboxMachine['login'] {
     throw invalidInput(
       'hosts',
       'a sandbox cannot span multiple servers',
-      'use libvirt on each server (set "at" to qemu+ssh://root@HOST/system), ' +
-        'or create several sandbox hosts on one machine by running: lab up --hosts 2',
+      advise(
+        'use libvirt on each server (set "at" to qemu+ssh://root@HOST/system), ',
+        'or create several sandbox hosts on one machine by running: ',
+        labCommand('up', '--hosts', '2'),
+      ),
     );
   // Hosts and guests share one namespace.
   if (lab.guests.some(({ name }) => name === login?.destination))
@@ -207,10 +211,11 @@ function resolveHostCount({ name }: Lab, session: Session, existing: number | un
   throw invalidInput(
     '--hosts',
     `cannot change the number of hosts to ${hosts} because the lab ${name} was created with ${existingCount}`,
-    formatRecreateHint(session),
+    recreateHint,
   );
 }
 
-const formatRecreateHint = ({ file, name, host }: Session) =>
-  'changing this setting requires recreating the lab; ' +
-  `to destroy the lab, run: ${appendLabSelectionFlags('lab destroy', { file, name, host })}`;
+const recreateHint = advise(
+  'changing this setting requires recreating the lab; to destroy the lab, run: ',
+  labCommandWith({ hypervisor: undefined }, 'destroy'),
+);

@@ -26,6 +26,7 @@ import {
 } from '../../labs/registry.ts';
 import { confirmOrThrow } from '../../labs/confirm.ts';
 import { emitNotice, type Session } from '../../labs/session.ts';
+import { advise, verbatim } from '../../model/hint.ts';
 
 /** A cache entry that no lab uses. The keys are part of the `lab prune --json` output and must not be renamed. */
 export interface UnusedCacheEntry {
@@ -73,7 +74,7 @@ export async function pruneUnusedImages(
       found.push({ place: location, entries: await withMachineConnection(location, session, readUnusedEntries) });
     } catch (error) {
       if (!(error instanceof LabError) || location.where === localMachineEntry.where) throw error;
-      emitNotice(session, error.explain(String));
+      emitNotice(session, error.explain());
       unreachable.push(location);
     }
   }
@@ -183,9 +184,10 @@ function createPartialPruneError(unreachable: readonly MachineRegistryEntry[], {
     ...known.map((entry) => machineRegistryEntryPath(entry, env)),
     ...labs.flatMap((entry) => listLocalLabStatePaths(entry, env)).filter(existsSync),
   ];
-  const hint =
-    'if the server no longer exists, unregister it by running: ' +
-    `rm -r ${registryFiles.map(quoteShellWord).join(' ')}`;
+  const hint = advise(
+    'if the server no longer exists, unregister it by running: ',
+    verbatim(`rm -r ${registryFiles.map(quoteShellWord).join(' ')}`),
+  );
   const message = `could not prune the images on ${unreachable.map(({ where }) => where).join(', ')}`;
   return new LabError(message, registryFiles.length > 0 ? hint : undefined);
 }

@@ -5,7 +5,8 @@ import { type HostReader, formatHostName } from '../../model/host.ts';
 import { type SandboxPaths, getSandboxPaths } from './host/paths.ts';
 import { isSandboxRootUid } from './namespaces.ts';
 import { readProcFile } from './running-pid.ts';
-import { formatSudoRerunCommand } from '../../labs/session.ts';
+import { getSudoRerunCommand } from '../../labs/session.ts';
+import { advise, verbatim, type Hint, rootLabCommand } from '../../model/hint.ts';
 
 /** A lab's first sandbox host, found through its process even if its directory is deleted or owned by root. */
 export interface RunningSandbox {
@@ -58,18 +59,19 @@ export async function readRunningSandboxes(
  */
 export function formatSandboxAccessHint(
   { name, paths, owner }: RunningSandbox,
-  sudoCommand = `sudo lab status --name ${name}`,
-): string {
+  sudoCommand = rootLabCommand('status', '--name', name),
+): Hint {
   const { machine } = paths;
   const on = formatHostName(machine.name);
   if (owner === 'root' && !machine.login)
-    return `root has a lab named ${name} on ${on}; to use it, run: ${sudoCommand}`;
+    return advise(`root has a lab named ${name} on ${on}; to use it, run: `, sudoCommand);
   if (owner !== undefined) return `${owner} has a lab named ${name} on ${on}; to use it, run lab as ${owner}`;
   const home = dirname(machine.state);
   if (machine.login) return `a lab named ${name} is running on ${on} with a different state directory (${home})`;
-  return (
-    `a lab named ${name} is running with a different state directory; ` +
-    `to use that lab, run: export XDG_STATE_HOME=${quoteShellWord(home)}`
+  return advise(
+    `a lab named ${name} is running with a different state directory; `,
+    'to use that lab, run: ',
+    verbatim(`export XDG_STATE_HOME=${quoteShellWord(home)}`),
   );
 }
 
@@ -81,8 +83,8 @@ export function formatSandboxAccessHint(
 export async function findOtherUserSandboxHint(
   host: HostReader,
   { state, machine }: SandboxPaths,
-): Promise<string | undefined> {
+): Promise<Hint | undefined> {
   const sandboxes = await readRunningSandboxes(host, machine, basename(dirname(state)));
   const other = sandboxes.find(({ name, owner }) => owner !== undefined && state.endsWith(`/${name}/box`));
-  return other && formatSandboxAccessHint(other, formatSudoRerunCommand());
+  return other && formatSandboxAccessHint(other, getSudoRerunCommand());
 }

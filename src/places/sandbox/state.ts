@@ -7,6 +7,7 @@ import { readSandboxExitReason } from './host/exit-reason.ts';
 import { type SandboxHost, listSandboxHosts } from './host/paths.ts';
 import { readRunningPid } from './running-pid.ts';
 import { findOtherUserSandboxHint, readRunningSandboxes } from './running-sandboxes.ts';
+import { advise, labUp } from '../../model/hint.ts';
 
 /** Creates the methods of `Place` that read whether a sandbox exists and runs. Most ask only its machine. */
 export function createStateReaders(lab: Lab, hosts: HostPool) {
@@ -28,7 +29,7 @@ export function createStateReaders(lab: Lab, hosts: HostPool) {
       if ((!builds && lab.hosts.length === 1) || !(await hasBuiltHosts())) return new Map();
       const isOff = async ({ name }: LabHost) => !(await readIfReachable(() => hosts.host(name).stat('/')));
       const createError = (name: HostName) =>
-        new NotReadyError(name, `${name} is powered off`, 'to start it, run: lab up');
+        new NotReadyError(name, `${name} is powered off`, advise('to start it, run: ', labUp));
       return new Map((await filterAsync(lab.hosts, isOff)).map(({ name }) => [name, createError(name)]));
     },
     async readStoppedHosts() {

@@ -1,8 +1,8 @@
 import { CommandLostError, LabError, readIfReachable } from '../../model/errors.ts';
 import { listSandboxHosts } from './host/paths.ts';
 import { readRunningPid } from './running-pid.ts';
-import { appendLabSelectionFlags } from '../../labs/session.ts';
 import type { LabContext } from '../../labs/context.ts';
+import { advise, labUp } from '../../model/hint.ts';
 
 /**
  * Returns the error to report in place of `error`. A command that was lost together with its sandbox has ended, so the
@@ -20,6 +20,6 @@ export async function explainErrorIfSandboxStopped(
   if (!pids?.every((pid) => pid === undefined)) return error;
   return new LabError(
     `the sandbox stopped while lab was running a command on ${error.host}`,
-    `to start it, run: ${appendLabSelectionFlags('lab up', session)}`,
+    advise('to start it, run: ', labUp),
   );
 }

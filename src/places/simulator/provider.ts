@@ -31,7 +31,7 @@ function getSimulatorDirectory({ firstHost: host }: Lab): string {
 const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { usersHosts: true as const } : {});
 
 /** Provides a simulated host whose state is stored in a directory: `--host simulated:DIR`. */
-export const provider: PlaceProvider = {
+export const simulatorProvider: PlaceProvider = {
   async discover(lab, session) {
     if (session.cookbook) await removeOutdatedCookbookHost(lab, session);
     const { openSimulatedHosts, readXenCapabilities } = await loadSimulator();

@@ -7,17 +7,18 @@ import { openSshChannel, getSharedConnectionName } from '../../hosts/ssh.ts';
 import { getSshLogin, parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
 import { LabError, invalidInput } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
-import { formatSudoRerunCommand, type Session } from '../../labs/session.ts';
+import { getSudoRerunCommand, type Session } from '../../labs/session.ts';
 import { createLabConnections } from '../lab-connections.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
 import type { LabConnections, PlaceProvider } from '../../labs/place.ts';
 import { assertNeedsNoSandbox, createExistingHostsPlace } from '../existing-hosts.ts';
 import { listLabsOnUserHosts } from './list.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 const getLocation = ({ at, name }: LabHost) => parseHostLocation(at, name);
 
 /** Provides the user's existing hosts: this machine, or servers reached over SSH. */
-export const provider: PlaceProvider = {
+export const userHostsProvider: PlaceProvider = {
   async discover(lab, session) {
     if (getLocation(lab.firstHost).is === 'ssh' && !(await hasDom0Hosts(lab, session))) return undefined;
     const { hosts } = connect(lab, session);
@@ -53,7 +54,7 @@ export const provider: PlaceProvider = {
       throw invalidInput(
         session.hypervisor ? '--hypervisor' : getLabFilePath(session.chosen),
         `cannot use the "${lab.hypervisor}" hypervisor because the host is a Xen dom0`,
-        'to create the guests in a sandbox instead, run: lab up --host sandbox',
+        advise('to create the guests in a sandbox instead, run: ', labCommand('up', '--host', 'sandbox')),
       );
     assertNeedsNoSandbox(lab, session);
     return createExistingHostsPlace(lab, session, connect(lab, session));
@@ -93,7 +94,7 @@ function createNotRootError(user: string, labHost: LabHost): LabError {
   if (!login)
     return new LabError(
       `managing guests on this host requires root, but you are logged in as ${user}`,
-      `run: ${formatSudoRerunCommand()}`,
+      advise('run: ', getSudoRerunCommand()),
     );
   const host = login.destination.replace(/^.*@/, '');
   // `ssh://ada@ayanami` and `ssh://ayanami` become `ssh://root@ayanami`.

@@ -1,16 +1,17 @@
 import { simulationHint } from '../../model/errors.ts';
+import { advise, type Hint } from '../../model/hint.ts';
 
 /**
  * Returns a hint for a failure of apt-get(8) during an image build, or undefined if the cause is not recognised.
  * The messages are those of apt 2.6, except that `Missing key` and `Expired on` come from apt 3's verifier, sqv(1).
  * @param suite - the Debian release being installed
  */
-export function explainAptFailure(output: string, suite: string): string | undefined {
+export function explainAptFailure(output: string, suite: string): Hint | undefined {
   const unavailable = output.matchAll(/Unable to locate package (\S+)|Package '(\S+)' has no installation candidate/g);
   const names = [...unavailable].map(([, unknown, virtual]) => unknown ?? virtual).join(', ');
   if (names !== '') return `package not found in Debian ${suite}: ${names}; check setup.packages in lab.yaml`;
   // In order: a network failure also makes apt call the repository unsigned.
-  const hints: readonly (readonly [RegExp, string])[] = [
+  const hints: readonly (readonly [RegExp, Hint])[] = [
     [
       /NO_PUBKEY|EXPKEYSIG|Missing key|Expired on/,
       `the key that signs Debian ${suite} is missing or has expired; update the debian-archive-keyring package on ` +
@@ -18,8 +19,11 @@ export function explainAptFailure(output: string, suite: string): string | undef
     ],
     [
       /Failed to fetch/,
-      'if your network requires a proxy or a package mirror, ' +
-        `set "proxy" (http://HOST:PORT) or "mirror" (a URL) in lab.yaml\n${simulationHint}`,
+      advise(
+        'if your network requires a proxy or a package mirror, ',
+        'set "proxy" (http://HOST:PORT) or "mirror" (a URL) in lab.yaml\n',
+        simulationHint,
+      ),
     ],
     [
       /does not have a Release file|no longer has a Release file/,

@@ -12,6 +12,7 @@ import { readOwnershipXattr, type OwningLab, planFileAdoption } from '../ownersh
 import { task } from '../task.ts';
 import { createIncompleteFileError, formatRecreateHint, readOsDiskDefect } from '../incomplete-files.ts';
 import type { OciSource } from '../../config/oci.ts';
+import { advise } from '../../model/hint.ts';
 
 /** The file inside an image that records what was installed. An image without it is incomplete. */
 export const imageMarkerPath = '/etc/cluster-lab-image';
@@ -78,7 +79,7 @@ export function ensureImageInstalled(title: string, options: InstallOptions): Ta
       const rebuild = formatRecreateHint(readers.host, [path]);
       throw new UnusableFileError(
         `guests cannot boot: ${defect}`,
-        `restore the file from a backup; alternatively, to rebuild it with the base image, ${rebuild}`,
+        advise('restore the file from a backup; alternatively, to rebuild it with the base image, ', rebuild),
       );
     }
     await assertImageReplaceable(readers, owner.name, path);

@@ -28,6 +28,7 @@ import {
 import { defineFaultTests } from './faults.ts';
 import { buildUpChapters } from '../../../src/api/up-chapters.ts';
 import { places } from '../../../src/places/index.ts';
+import { labUp } from '../../../src/model/hint.ts';
 
 const up = ['up', '--yes', '--file', file];
 const { domainFiles } = spec.firstHost;
@@ -130,7 +131,7 @@ describe('a lab in the sandbox', () => {
     logDuration('no-op up', run);
     const roundTrips = countRoundTrips();
     await withLabContext({ file, env: environment, places }, async (context) => {
-      await runChapters(context, buildUpChapters(context), { command: 'lab up' });
+      await runChapters(context, buildUpChapters(context), { command: labUp });
     });
     for (const guest of ['molly', 'frederick']) expect([1, 2, 3, 4]).toContain(roundTrips(guest));
     expect(await readHostChecksum(false)).toBe(before);

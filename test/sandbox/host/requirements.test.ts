@@ -48,7 +48,7 @@ function createFakeMachine(output: string, overrides: StringMap = {}, extraFiles
 
 const check = (host: Host, machine = adaMachine) =>
   assertSandboxRequirements(host, [], createLab(machine)).catch((error: unknown) =>
-    (error as LabError).explain(String),
+    String((error as LabError).explain()),
   );
 
 const unshareError = 'unshare: unshare failed: Operation not permitted';
@@ -129,7 +129,7 @@ test('lab destroy suggests the same fixes as lab up, except running as root, who
   const hint =
     remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as CommandResult) ?? 'none';
 
-  expect(await check(host)).toContain(hint.replace(/^/gm, '    '));
+  expect(await check(host)).toContain(String(hint).replace(/^/gm, '    '));
   expect(hint).not.toContain('as root');
 });
 

@@ -8,5 +8,5 @@ export async function collectFailureHints({ hosts }: TestWorld, lab: Lab, adopt:
   const { steps } = await runTestChapters(hosts, buildRecipeChapters({ ...lab, adopt }), {
     approveOverwrite: async () => true,
   });
-  return steps.flatMap(({ failure }) => (failure ? [failure.hint ?? failure.message] : []));
+  return steps.flatMap(({ failure }) => (failure ? [String(failure.hint ?? failure.message)] : []));
 }

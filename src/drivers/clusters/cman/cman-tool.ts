@@ -4,8 +4,9 @@ import type { HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { waitForCondition } from '../../../steps/task.ts';
 import type { ClusterView } from '../view.ts';
-import { readDeadCmanDaemon, restartLabCommand } from './daemons.ts';
+import { readDeadCmanDaemon } from './daemons.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
+import { labRestart, advise } from '../../../model/hint.ts';
 
 /** Reads `cman_tool status` as key-value pairs. Returns undefined if cman is not running. */
 export async function readCmanStatus(host: HostReader): Promise<ReadonlyMap<string, string> | undefined> {
@@ -49,7 +50,7 @@ export function waitForCmanMembers(on: HostName, lab: Lab): Task {
     for (const guest of lab.guests) {
       const dead = await readDeadCmanDaemon(reader(guest.name));
       if (dead !== undefined)
-        throw new RefusedError(`on ${guest.name}: ${dead}`, `to restart the guests, run: ${restartLabCommand}`);
+        throw new RefusedError(`on ${guest.name}: ${dead}`, advise('to restart the guests, run: ', labRestart));
     }
     return view.quorate ? undefined : 'cluster activity is blocked until quorum is reached';
   });

@@ -22,6 +22,7 @@ import { checkQuorumAfterRemoval } from '../quorum.ts';
 import { readCmanStatus } from './cman-tool.ts';
 import { qdiskdSettings } from './validate.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
+import { advise, labRestart } from '../../../model/hint.ts';
 
 export const cmanClusterConfPath = '/etc/cluster/cluster.conf';
 /** Whether to set two_node, which gives either of two nodes quorum alone. It is incompatible with a quorum disk. */
@@ -148,7 +149,7 @@ export async function checkCmanReconfigurable(
       message:
         `cman is running on ${name} ${twoNode ? 'with' : 'without'} two_node, ` +
         `which ${desiredCluster} ${twoNode ? 'cannot use' : 'needs'}; this setting cannot be changed at runtime`,
-      hint: 'to restart the cluster with the new setting, run: lab down && lab up',
+      hint: advise('to restart the cluster with the new setting, run: ', labRestart),
     };
   }
   return checkQuorumAfterRemoval(readers, lab, guests);

@@ -10,6 +10,7 @@ import {
 import type { HostReader } from '../../../model/host.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
 import type { ClusterReader } from '../cluster-driver.ts';
+import { labRestart } from '../../../model/hint.ts';
 
 /* A node remains a member after fenced has died, so membership alone does not show that it can fence. */
 
@@ -24,13 +25,10 @@ export async function readDeadCmanDaemon(node: HostReader): Promise<string | und
   return code === 0 ? undefined : /^(groupd|fenced|dlm_controld|gfs_controld) .*/m.exec(stdout)?.[0];
 }
 
-/** The other nodes still count a dead daemon in their groups, so it cannot simply be started again. */
-export const restartLabCommand = 'lab down && lab up';
-
 const toDeadDaemonCause = (node: string, report: string): Cause => ({
   name: 'cluster-daemon-dead',
   message: `a cluster daemon has died on ${node} (${report}), so the cluster may be unable to fence or recover`,
-  fix: { message: 'restart the guests', command: restartLabCommand },
+  fix: { message: 'restart the guests', command: labRestart },
 });
 
 /** Implements `ClusterReader.readProblems`. */

@@ -9,6 +9,7 @@ import { assertDiskBlank } from '../assert-blank.ts';
 import { readCmanStatus } from './cman-tool.ts';
 import { qdiskdSettings } from './validate.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
+import { advise, labSsh } from '../../../model/hint.ts';
 
 /** Initialises the quorum disk. Must run before cman starts, because qdiskd exits if no disk has its label. */
 export function ensureQdiskInitialised(on: HostName, { name: label }: Lab, disk: Disk, mkqdisk: CommandChange): Task {
@@ -24,7 +25,7 @@ export function ensureQdiskInitialised(on: HostName, { name: label }: Lab, disk:
     if (found !== undefined)
       throw new RefusedError(
         `${device} is another cluster's quorum disk: its label is ${found}, not ${label}`,
-        `if that cluster no longer exists, run: lab ssh ${on} -- mkqdisk -c ${device} -l ${label}`,
+        advise('if that cluster no longer exists, run: ', labSsh(on, 'mkqdisk', '-c', device, '-l', label)),
       );
     await assertDiskBlank(host, device, ['quorum disk', 'tieBreaker: none']);
     return [initialise];
@@ -48,7 +49,7 @@ async function isFullyInitialised(host: HostReader, device: string): Promise<boo
   if (code === 0) return bytes.toString('hex') === '1ebbde00';
   throw new RefusedError(
     `cannot determine the contents of ${device}: ${stderr.trim() || `od exited with code ${code}`}`,
-    `to inspect the disk, run: lab ssh ${host.name} -- mkqdisk -L`,
+    advise('to inspect the disk, run: ', labSsh(host.name, 'mkqdisk', '-L')),
   );
 }
 

@@ -6,6 +6,7 @@ import type { Task } from '../../../model/step.ts';
 import { hasAdoptionBackup } from '../../../steps/adoption-backups.ts';
 import type { DeferredFileEdit } from '../../../steps/adopted-files.ts';
 import { task } from '../../../steps/task.ts';
+import { advise, labSsh } from '../../../model/hint.ts';
 
 const fstab = '/etc/fstab';
 /** The gfs2 init script creates this file after mounting, and only unmounts at shutdown if it exists. */
@@ -65,7 +66,7 @@ export function ensureGfs2Mounted(on: HostName, { directory, disk }: SharedStora
   const start = { ...call, timeoutMs: 120_000 };
   const waitPolicy: Task['waitPolicy'] = {
     timeoutMs: 5000,
-    hint: `to see the mount error, run: lab ssh ${on} -- mount -a -t gfs2`,
+    hint: advise('to see the mount error, run: ', labSsh(on, 'mount', '-a', '-t', 'gfs2')),
     diagnose: async ({ host }) => (await host.read(['tail', '-n', '5', '/var/log/messages'])).stdout.split('\n'),
   };
   const step = { title: `Mount ${directory} on ${on}`, expectedChanges: [start], waitPolicy };
@@ -74,7 +75,7 @@ export function ensureGfs2Mounted(on: HostName, { directory, disk }: SharedStora
     const mount = lines.findLast(([, mountPoint]) => mountPoint === directory);
     if (mount && (mount[0] !== device || mount[2] !== 'gfs2')) {
       const message = `mount point ${directory} on ${on} is already in use by ${mount[0] ?? 'another filesystem'}`;
-      throw new RefusedError(message, `to unmount it, run: lab ssh ${on} -- umount ${directory}`);
+      throw new RefusedError(message, advise('to unmount it, run: ', labSsh(on, 'umount', directory)));
     }
     return mount && lock ? [] : [start];
   });
@@ -86,7 +87,10 @@ export function ensureGfs2Mounted(on: HostName, { directory, disk }: SharedStora
  */
 export function ensureGfs2Unmounted(on: HostName, unmount: CommandChange): Task {
   const title = `Unmount the shared disk on ${on}`;
-  const waitPolicy = { timeoutMs: 5000, hint: `to see what is using the disk, run: lab ssh ${on} -- lsof /dev/xvd?` };
+  const waitPolicy = {
+    timeoutMs: 5000,
+    hint: advise('to see what is using the disk, run: ', labSsh(on, 'lsof /dev/xvd?')),
+  };
   return task({ title, waitPolicy }, async ({ host }) => {
     const isMounted = (await readMountTable(host)).some(([, , type]) => type === 'gfs2');
     return isMounted ? [{ ...unmount, timeoutMs: 300_000 }] : [];

@@ -10,6 +10,7 @@ import type { SelfManagedService } from '../cluster-driver.ts';
 import { unitJournalArgv, readDiagnosticOutput } from '../../../steps/diagnostics.ts';
 import { getPrimaryGuest } from '../../../config/lab.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
+import { advise, labSsh } from '../../../model/hint.ts';
 
 /** Uses `--no-block`, because the first member may not finish starting until the others do, as with etcd. */
 export const startUnitsArgv = (units: readonly string[]) => ['systemctl', 'start', '--no-block', ...units] as const;
@@ -43,7 +44,7 @@ export function waitForServiceHealthy(lab: NodesOnlyLab, { name, units, view }: 
     const guest = lab.guests.find((node) => !online.includes(node.name)) ?? getPrimaryGuest(lab);
     return flatMapAsync(units, (unit) => readDiagnosticOutput(on(guest.name), unitJournalArgv(unit)));
   }
-  const hint = `to repeat the health check, run: lab ssh ${getPrimaryGuest(lab).name} -- ${HEALTH_CHECK_PATH}`;
+  const hint = advise('to repeat the health check, run: ', labSsh(getPrimaryGuest(lab).name, HEALTH_CHECK_PATH));
   const settle = { timeoutMs: 180_000, hint, diagnose };
   const title = `Wait for ${name} to be healthy with one leader`;
   const healthy = waitForCondition(title, settle, async ({ on }) => {

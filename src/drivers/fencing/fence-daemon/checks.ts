@@ -7,6 +7,7 @@ import { decodeText } from '../../../model/change.ts';
 import { reconfigureDaemonFix } from '../diagnose-request.ts';
 import { getFenceDaemonPaths, getDaemonListenArgs, restartFenceDaemonFix } from './unit.ts';
 import { unitJournalArgv, readDiagnosticOutput } from '../../../steps/diagnostics.ts';
+import { labUp } from '../../../model/hint.ts';
 
 /** Returns the `lab doctor` checks for the built-in fence daemon. */
 export const fenceDaemonChecks = (lab: LabOnHost): readonly DoctorCheck[] => [
@@ -30,7 +31,7 @@ const daemonRunningCheck = (lab: LabOnHost): DoctorCheck =>
       return brokenResult(observed, {
         name: 'daemon-not-set-up',
         message,
-        fix: { message: 'set up the fence daemon', command: 'lab up' },
+        fix: { message: 'set up the fence daemon', command: labUp },
       });
     }
     const missingOption = getDaemonListenArgs(lab).find((option) => !text.includes(` ${option} `));

@@ -7,6 +7,7 @@ import { readUnitState } from '../../../facts/unit-state.ts';
 import { reconfigureDaemonFix } from '../diagnose-request.ts';
 import { renderFenceVirtConf, parseFenceVirtSettings } from './fence-virt-conf.ts';
 import { restartVirtdFix, virtdSystemctlFix, getVirtdUnitInfo } from './unit.ts';
+import { advise, labUp, type Hint } from '../../../model/hint.ts';
 
 /** Returns the `lab doctor` checks for fence_virtd. */
 export const fenceVirtdChecks = (lab: LabOnHost): readonly DoctorCheck[] => [
@@ -27,7 +28,7 @@ const virtdConfigCheck = (lab: LabOnHost): DoctorCheck =>
     const { name, fencing, network } = lab;
     if (conf === undefined) {
       const message = `fence_virtd is not set up on ${host.name}`;
-      const fix = { message: 'set up fence_virtd', command: 'lab up' };
+      const fix = { message: 'set up fence_virtd', command: labUp };
       return brokenResult(`${path} does not exist`, { name: 'fence_virtd-not-set-up', message, fix });
     }
     const mismatch = findVirtdConfigMismatch(lab, conf);
@@ -139,7 +140,7 @@ function diagnoseExit(lab: LabOnHost, log: string, hasKey: boolean): Cause {
     const message = 'fence_virtd exited because libvirt was unavailable; libvirt has since recovered';
     return { name: 'hypervisor-not-found', message, fix: restartVirtdFix(lab) };
   }
-  const exitCause = (reason: string, message: string, command: string): Cause => ({
+  const exitCause = (reason: string, message: Hint, command: string): Cause => ({
     name: 'fence_virtd-fails',
     message: `fence_virtd exited${reason}`,
     fix: { message, command, where: lab.host.name },
@@ -148,26 +149,26 @@ function diagnoseExit(lab: LabOnHost, log: string, hasKey: boolean): Cause {
   if (log.includes('already running'))
     return exitCause(
       ' because another instance is already running',
-      'stop the other instance, then rerun lab up; to find that instance, run',
+      advise('stop the other instance, then rerun ', labUp, '; to find that instance, run'),
       'pgrep -a fence_virtd',
     );
   if (log.includes('Address already in use'))
     return exitCause(
       ` because UDP port ${port} is in use`,
-      'stop the process that is using the port, then rerun lab up; to find that process, run',
+      advise('stop the process that is using the port, then rerun ', labUp, '; to find that process, run'),
       `ss -ulpn sport ${port}`,
     );
   if (log.includes('Could not find backend'))
     return exitCause(
       ' because its libvirt plugin is missing',
-      'install the plugin (fence-virtd-libvirt on Fedora and RHEL) before rerunning lab up',
+      advise('install the plugin (fence-virtd-libvirt on Fedora and RHEL) before rerunning ', labUp),
       'apt-get update && apt-get install --reinstall fence-virtd',
     );
   // systemd has already retried and given up, so another start would not help.
   if (log.includes('Start request repeated too quickly'))
     return exitCause(
       ' repeatedly',
-      'fix the logged errors, then rerun lab up; for the full log, run',
+      advise('fix the logged errors, then rerun ', labUp, '; for the full log, run'),
       `journalctl -u ${unit}`,
     );
   return { ...stoppedCause(lab), name: 'fence_virtd-fails', message: 'fence_virtd exited' };

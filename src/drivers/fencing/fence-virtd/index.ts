@@ -10,6 +10,7 @@ import type { FencingDriver } from '../fencing-driver.ts';
 import { fenceVirtdChecks } from './checks.ts';
 import { renderFenceVirtConf } from './fence-virt-conf.ts';
 import { restartVirtdFix, getVirtdUnitInfo } from './unit.ts';
+import { advise, labCommand } from '../../../model/hint.ts';
 
 /**
  * Returns whether fence_virtd was active or inactive before lab reconfigured it, as recorded in the drop-in. Falls
@@ -26,7 +27,7 @@ export const fenceVirtdDaemonInfo: FenceDaemonInfo = {
     name: 'log-silent',
     message: 'fencing failed, and the cause is unknown because fence_virtd is not logging requests',
     fix: createRerunChaptersFix(
-      "enable fence_virtd's request logging before rerunning lab doctor",
+      advise("enable fence_virtd's request logging before rerunning ", labCommand('doctor')),
       chapterIds.fenceDaemon,
     ),
   },

@@ -8,7 +8,7 @@ import { getOriginalBackupPath, planManagedFile, planManagedFileRemoval } from '
 import { requireCondition, task } from '../../../steps/task.ts';
 import { cmanClusterConfPath } from '../../clusters/cman/configuration.ts';
 import { initScriptCommand, readInitServiceState } from '../../clusters/cman/init-service.ts';
-import { type FenceDaemonInfo } from '../diagnose-request.ts';
+import type { FenceDaemonInfo } from '../diagnose-request.ts';
 import {
   buildFenceXvmRequest,
   runFenceXvm,
@@ -30,6 +30,7 @@ import {
   readXvmdProcess,
   planMulticastRouteRemoval,
 } from './process.ts';
+import { advise, otherLabCommand, verbatim } from '../../../model/hint.ts';
 
 const daemon: FenceDaemonInfo = {
   name: 'fence_xvmd',
@@ -57,7 +58,10 @@ export const fenceXvmdDriver: FencingDriver = {
     {
       what: 'fence_xvmd',
       alternative: () =>
-        'a dom0 can run only one fence_xvmd: use another dom0, or remove the other lab: lab destroy --name NAME',
+        advise(
+          'a dom0 can run only one fence_xvmd: use another dom0, or remove the other lab: ',
+          otherLabCommand('destroy', '--name', 'NAME'),
+        ),
     },
   ],
   files: () => [cmanClusterConfPath],
@@ -122,7 +126,10 @@ export function ensureCmanStartedOnDom0(lab: LabOnHost, startCommand: CommandCha
   const start = initScriptCommand(startCommand);
   const waitPolicy = {
     timeoutMs: 120_000,
-    hint: 'to investigate, run this on dom0: cman_tool status; service cman status; tail /var/log/messages',
+    hint: advise(
+      'to investigate, run this on dom0: ',
+      verbatim('cman_tool status; service cman status; tail /var/log/messages'),
+    ),
   };
   return task({ title: 'Start the cluster stack on dom0', expectedChanges: [start], waitPolicy }, async ({ host }) => {
     if ((await readInitServiceState(host, 'cman')) === 'runs') return [];
@@ -138,7 +145,10 @@ export function requireStandaloneXvmd(): Task {
     if (found && !found.line.includes(' -LX'))
       return {
         message: 'dom0 is already running fence_xvmd for its own cluster and cannot run a second instance',
-        hint: 'use another dom0 or, if that cluster does not need fence_xvmd, run: killall fence_xvmd',
+        hint: advise(
+          'use another dom0 or, if that cluster does not need fence_xvmd, run: ',
+          verbatim('killall fence_xvmd'),
+        ),
       };
     if (flags.has('-L') && flags.has('-X')) return undefined;
     return {
@@ -154,7 +164,7 @@ export function requireStandaloneXvmd(): Task {
 export function ensureXvmdRunning(lab: LabOnHost, start: CommandChange): Task {
   const waitPolicy = {
     timeoutMs: 30_000,
-    hint: `check that ${lab.fencing.key} exists on dom0, then try: fence_xvmd -fdddd`,
+    hint: advise(`check that ${lab.fencing.key} exists on dom0, then try: `, verbatim('fence_xvmd -fdddd')),
   };
   const expectedChanges = planExpectedXvmdStart(lab, start);
   const title = 'Run fence_xvmd in the background';

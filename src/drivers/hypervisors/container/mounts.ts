@@ -8,6 +8,7 @@ import { readDeviceAndInode } from '../../../steps/mounts/identity.ts';
 import { shareListPath, renderShareList, resolveSharedDirectories } from '../../../steps/mounts/shares.ts';
 import { assertNoUnsafeLinks } from '../../../steps/unsafe-links.ts';
 import { mountSharesScriptPath } from './programs.ts';
+import { advise, labRestart } from '../../../model/hint.ts';
 
 /**
  * Returns the changes that give a running container exactly these mounts. At boot they are applied automatically.
@@ -31,7 +32,7 @@ export async function planContainerMounts(
   const why = `update the mounts on ${guest.name}: ${shares.map(({ to }) => to).join(', ') || 'none'}`;
   function explain({ stderr }: CommandResult): string {
     if (!stderr.includes('needs a restart')) return 'change the "to" path of this mount in lab.yaml';
-    const hint = 'the mount stays writable until the guest restarts; to restart the guests, run: lab down && lab up';
+    const hint = advise('the mount stays writable until the guest restarts; to restart the guests, run: ', labRestart);
     throw new RestartRequiredError(`on ${guest.host}: ${toPlainText(stderr)}`, hint);
   }
   return [command(['perl', mountSharesScriptPath, shareListPath, guest.name], { on: guest.host, why, explain })];

@@ -6,7 +6,7 @@ import { getHostPaths } from '../../../config/paths.ts';
 import { type Change, command } from '../../../model/change.ts';
 import type { CommandResult, HostReader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import type { SnapshotDriver } from '../../../model/snapshots.ts';
+import { type SnapshotDriver, snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
 import { createSnapshotMismatchError } from '../../../steps/snapshot-layout.ts';
 import { task } from '../../../steps/task.ts';
@@ -16,7 +16,7 @@ import { isContainerFrozen } from './boot-report.ts';
 import { containerSlicePath, getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import restoreScript from './restore.sh';
 import saveScript from './save.sh';
-import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
+import { advise, labCommand } from '../../../model/hint.ts';
 
 /*
  * A snapshot is a host directory with one archive per guest and one for the shared directory. Memory is not saved,
@@ -26,7 +26,7 @@ import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 /** Returns a hint if the disk is full. "Wrote only" is how tar(1) reports a partial write. */
 const explain = ({ stderr }: CommandResult) =>
   /No space left on device|Disk quota exceeded|Wrote only/.test(stderr)
-    ? 'free up disk space, or delete a snapshot: lab snapshot delete NAME'
+    ? advise('free up disk space, or delete a snapshot: ', labCommand('snapshot', 'delete', 'NAME'))
     : undefined;
 
 /** Returns the changes that thaw the guests and remove any incomplete snapshot, if a save is unfinished. */

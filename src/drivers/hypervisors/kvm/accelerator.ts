@@ -25,6 +25,7 @@ import { filterAsync } from '../../../util/async-arrays.ts';
 import { type Accelerator, isDomainAlive } from '../hypervisor-driver.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
 import { convertDomainToEmulation, convertDomainToKvm, isFallbackDomainXml, isKvmDomainXml } from './emulation.ts';
+import { advise, labRestart, labUp, type Hint, formatHint } from '../../../model/hint.ts';
 
 /*
  * KVM comes and goes: a user joins the kvm group, logind revokes an ACL, another hypervisor takes over the CPU. The
@@ -124,7 +125,7 @@ async function chooseAccelerators(
   if (!first) return { kvm: [], emulation: [] };
   const noAccess = await detectAccessProblem(readers, lab);
   const problem = noAccess
-    ? { why: `${noAccess.message}; ${noAccess.hint}` }
+    ? { why: `${noAccess.message}; ${formatHint(noAccess.hint)}` }
     : await probe(readers, getKernelPath(first));
   if (problem) return { kvm: [], emulation: candidates, problem };
   const failed = await filterAsync(candidates, (guest) => hasLoggedKvmError(host, lab, guest));
@@ -159,7 +160,7 @@ function planSwitch(guests: readonly GuestDomain[], to: Accelerator, notice: str
 async function planRestartNotice(readers: HostReaders, lab: LabOnHost): Promise<readonly Change[]> {
   if (!lab.machine || !(await canSandboxUseKvm(readers.on(lab.machine.name)))) return [];
   const noAccess = await detectAccessProblem(readers, lab);
-  return noAccess ? [noticeChange(`the guests are emulated because ${noAccess.message}; ${noAccess.hint}`)] : [];
+  return noAccess ? [noticeChange(advise(`the guests are emulated because ${noAccess.message}; `, noAccess.hint))] : [];
 }
 
 /**
@@ -186,7 +187,7 @@ export function ensureAcceleratorChosen(lab: LabOnHost, starting: readonly Guest
 }
 
 /** Explains why a host's guests are emulated and how to get KVM, without running the probe. */
-export async function readEmulationReason(readers: HostReaders, lab: LabOnHost): Promise<string> {
+export async function readEmulationReason(readers: HostReaders, lab: LabOnHost): Promise<Hint> {
   const [guests, noAccess, problem] = await Promise.all([
     readGuestDomains(readers.host, lab),
     detectAccessProblem(readers, lab),
@@ -194,8 +195,8 @@ export async function readEmulationReason(readers: HostReaders, lab: LabOnHost):
   ]);
   if (guests.some(isEmulatedByUser) && !guests.some(isEmulatedByLab))
     return `the domain XML of ${joinNames(guests.filter(isEmulatedByUser))} requests emulation`;
-  if (noAccess) return `${noAccess.message}; ${noAccess.hint}`;
-  return problem?.why ?? 'KVM was unavailable when they last booted; to try KVM again, run: lab down && lab up';
+  if (noAccess) return advise(`${noAccess.message}; `, noAccess.hint);
+  return problem?.why ?? advise('KVM was unavailable when they last booted; to try KVM again, run: ', labRestart);
 }
 
 async function checkKvmUsable(readers: HostReaders, lab: LabOnHost): Promise<DoctorCheckResult> {
@@ -208,7 +209,7 @@ async function checkKvmUsable(readers: HostReaders, lab: LabOnHost): Promise<Doc
   const { emulation, problem } = await chooseAccelerators(readers, lab, guests, createKvmProbe(lab.machine));
   if (!problem || emulation.length === 0) return okResult('no KVM problems detected');
   const message = `${joinNames(emulation)} cannot use KVM: ${problem.why}`;
-  const fix = { message: 'use QEMU emulation until KVM works again', command: 'lab up', chapters: [chapterIds.boot] };
+  const fix = { message: 'use QEMU emulation until KVM works again', command: labUp, chapters: [chapterIds.boot] };
   return brokenResult(message, { name: 'kvm-does-not-work', message, fix });
 }
 

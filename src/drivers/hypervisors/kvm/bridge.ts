@@ -7,6 +7,7 @@ import { task } from '../../../steps/task.ts';
 import { flatMapAsync } from '../../../util/async-arrays.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
+import { advise, labRestart } from '../../../model/hint.ts';
 
 /**
  * Network UUIDs are derived from the name and this namespace. They must be stable, because libvirt refuses to
@@ -37,7 +38,7 @@ ${made?.internet ? `  ${forward}/>\n` : ''}  <bridge name='${bridge}' stp='off' 
     if (ports?.some((port) => port.startsWith('vnet')))
       throw new RefusedError(
         `cannot reconfigure ${bridge} while guests are using it`,
-        'to stop the guests and apply the change, run: lab down && lab up',
+        advise('to stop the guests and apply the change, run: ', labRestart),
       );
     const creates = `the bridge ${bridge}`;
     return [

@@ -16,13 +16,14 @@ import { isKvmDomainXml } from './emulation.ts';
 import { kvmMigrateCommand } from './migrate.ts';
 import { createKvmSnapshotter } from './snapshots.ts';
 import { kvmUsableCheck, readEmulationReason } from './accelerator.ts';
+import { labCommand, type Hint } from '../../../model/hint.ts';
 
 /**
  * Returns the factory for the step that checks the host's CPU.
  * @param containerCommand - creates the lab with containers; undefined if the guests already are containers
  */
 export const requireSupportedHostCpu =
-  (containerCommand: string | undefined): HypervisorDriver['ensureHostReady'] =>
+  (containerCommand: Hint | undefined): HypervisorDriver['ensureHostReady'] =>
   (on, canUseContainers) =>
     requireCondition('Check that the host can run guests', async ({ host }) => {
       const vms = { containerCommand: canUseContainers ? containerCommand : undefined };
@@ -48,7 +49,7 @@ export function createKvmDriver(tool: DomainOperations): HypervisorDriver {
       token: 5000,
     }),
     sandbox: 'host',
-    ensureHostReady: requireSupportedHostCpu('lab up --host ssh://HOST --hypervisor container'),
+    ensureHostReady: requireSupportedHostCpu(labCommand('up', '--host', 'ssh://HOST', '--hypervisor', 'container')),
     packages: (lab) => [
       'libvirt-daemon-system',
       'libvirt-clients',

@@ -8,6 +8,7 @@ import checkSpace from './check-space.pl';
 import overwriteDiskScript from './overwrite-disk.pl';
 import restoreScript from './restore.sh';
 import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
+import { advise, labUp, type Hint } from '../../../model/hint.ts';
 
 /*
  * A restore copies the saved disks over the current ones. The snapshot stays intact, so an interrupted restore can
@@ -16,10 +17,10 @@ import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
  */
 
 /** The hint to show when restore.sh fails. */
-const hintsByExitCode: Readonly<Record<number, string>> = {
-  1: 'the disks are unchanged; to start any stopped guests, run: lab up',
-  2: 'free up space if the disk is full; to finish the restore, run: lab up',
-  3: "the disks were restored, but a guest's memory was not; to boot that guest from disk, run: lab up",
+const hintsByExitCode: Readonly<Record<number, Hint>> = {
+  1: advise('the disks are unchanged; to start any stopped guests, run: ', labUp),
+  2: advise('free up space if the disk is full; to finish the restore, run: ', labUp),
+  3: advise("the disks were restored, but a guest's memory was not; to boot that guest from disk, run: ", labUp),
 };
 
 /**

@@ -3,21 +3,24 @@ import { getHostPaths } from '../../../config/paths.ts';
 import { readUnfinishedSave } from '../../../facts/unfinished-save.ts';
 import { type CommandChange, command } from '../../../model/change.ts';
 import { sh } from '../../../model/sh.ts';
-import type { SnapshotDriver } from '../../../model/snapshots.ts';
+import { type SnapshotDriver, snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 import type { Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
 import abandonScript from './abandon-save.sh';
 import { diskCopyTimeoutMs } from './restore.ts';
 import resumeScript from './resume-guests.sh';
 import saveScript from './save.sh';
-import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
+import { advise, labCommand, labUp, type Hint } from '../../../model/hint.ts';
 
 /*
  * `virsh save` ends a guest's QEMU process, and `virsh restore` starts a new one, which can fail. A marker file on
  * the host (facts/unfinished-save.ts) lets a later run resume the guests.
  */
 
-const suspendedHint = 'the guests are still suspended; to resume them (falling back to a cold boot), run: lab up';
+const suspendedHint = advise(
+  'the guests are still suspended; to resume them (falling back to a cold boot), run: ',
+  labUp,
+);
 
 const listGuestNames = (lab: Lab) => [...lab.guests, ...lab.leaving].map(({ name }) => name);
 
@@ -32,9 +35,9 @@ export function saveSnapshotCommand(
   guests: readonly string[],
   disks: readonly string[],
 ): CommandChange {
-  const hintsByExitCode: Readonly<Record<number, string>> = {
-    2: `snapshot ${name} was not saved, and ${suspendedHint}`,
-    3: `snapshot ${name} is complete, but ${suspendedHint}`,
+  const hintsByExitCode: Readonly<Record<number, Hint>> = {
+    2: advise(`snapshot ${name} was not saved, and `, suspendedHint),
+    3: advise(`snapshot ${name} is complete, but `, suspendedHint),
   };
   return command(sh(saveScript, getHostPaths(lab).snapshots, name, guests.join(' '), ...disks), {
     timeoutMs: diskCopyTimeoutMs,
@@ -61,7 +64,7 @@ export function ensureSavedGuestsResumed(
     ...abandonSaveCommand(lab, name),
     notice: `the memory saved for snapshot ${name} could not be restored, so the affected guests will boot from disk`,
   };
-  const hint = 'to diagnose the problem, run: lab doctor';
+  const hint = advise('to diagnose the problem, run: ', labCommand('doctor'));
   const waitPolicy = options?.mayDiscardMemory ? { timeoutMs: 0, hint, lastResort } : undefined;
   return task({ title: 'Resume the guests', provides: guests, waitPolicy }, async ({ host }) => {
     if ((await readUnfinishedSave(host, lab)) !== name) return [];

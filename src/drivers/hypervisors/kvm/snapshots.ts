@@ -13,6 +13,7 @@ import { findReplacedDisk } from '../hardware.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
 import { restoreSnapshotCommand } from './restore.ts';
 import { abandonSaveCommand, ensureSavedGuestsResumed, saveSnapshotCommand } from './save.ts';
+import { type Hint, advise, labCommand, labUp } from '../../../model/hint.ts';
 
 /*
  * A snapshot is a host directory with each running guest's memory (molly.save) and a copy of every disk. The guests
@@ -42,7 +43,7 @@ export function createKvmSnapshotter(lab: Lab): SnapshotDriver {
       task({ title: `Save snapshot ${name}`, provides: names }, async ({ host }) => {
         if (await host.stat(`${directory}/${name}`)) return [];
         await Promise.all([assertNoUnfinishedRestore(host, lab), assertNoUnfinishedSave(host, lab)]);
-        assertCanSnapshot(lab, disks, 'lab up');
+        assertCanSnapshot(lab, disks, advise('to apply lab.yaml, run: ', labUp));
         const guests = await readRunningGuests(host, lab);
         await assertEnoughSpace(host, lab, disks, guests);
         return [saveSnapshotCommand(lab, name, guests, disks)];
@@ -52,7 +53,7 @@ export function createKvmSnapshotter(lab: Lab): SnapshotDriver {
 
     restore: (name) =>
       task({ title: `Restore snapshot ${name}`, provides: names, once: true }, async ({ host }) => {
-        const hint = "edit lab.yaml to match the snapshot's guests and disks, then run: lab up";
+        const hint = advise("edit lab.yaml to match the snapshot's guests and disks, then run: ", labUp);
         assertCanSnapshot(lab, disks, hint);
         const from = `${directory}/${name}`;
         const [files = [], saving] = await Promise.all([host.list(from), readUnfinishedSave(host, lab)]);
@@ -110,7 +111,7 @@ async function readRunningGuests(host: HostReader, lab: Lab, isSaving = false): 
   if (unreadyGuest !== undefined)
     throw new RefusedError(
       `${unreadyGuest} is ${states.get(unreadyGuest) ?? 'not defined'}`,
-      'to start the guest, run: lab up',
+      advise('to start the guest, run: ', labUp),
     );
   return names.filter((name) => isDomainAlive(states.get(name)));
 }
@@ -138,7 +139,7 @@ async function readAllocatedBytes(host: HostReader, paths: readonly string[]): P
  * @throws RefusedError if the host's guests do not match lab.yaml, or if a disk is a block device, which lab cannot
  *   copy
  */
-function assertCanSnapshot(lab: Lab, disks: readonly string[], hint: string): void {
+function assertCanSnapshot(lab: Lab, disks: readonly string[], hint: Hint): void {
   const device = disks.find(isDevicePath);
   if (device !== undefined)
     throw new RefusedError(
@@ -164,6 +165,6 @@ async function assertEnoughSpace(
   if (!(needed * 1024 ** 2 > free)) return;
   throw new RefusedError(
     `the snapshot needs up to ${needed} MiB, but only ${Math.floor(free / 1024 ** 2)} MiB is free in ${state}`,
-    'free up disk space, or delete a snapshot: lab snapshot delete NAME',
+    advise('free up disk space, or delete a snapshot: ', labCommand('snapshot', 'delete', 'NAME')),
   );
 }

@@ -16,6 +16,7 @@ import { nicsOnBridgeCheck } from '../nics-on-bridge.ts';
 import { guestsRunningCheck, findUuidMismatch } from '../guest-checks.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtClient } from './connection.ts';
+import { labRestart, labUp } from '../../../model/hint.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'readState' | 'readNics'>;
 
@@ -41,7 +42,7 @@ const libvirtRespondingCheck = (lab: LabOnHost): DoctorCheck =>
     }
     const observed = `virsh list: ${getFirstLine(stderr) || `exit code ${code}`}`;
     if (code === 127) {
-      const fix = { message: 'install the required host packages', command: 'lab up' };
+      const fix = { message: 'install the required host packages', command: labUp };
       return brokenResult(observed, { name: 'libvirt-missing', message: `libvirt is not installed on ${where}`, fix });
     }
     if (/no connection driver|no hypervisor driver|unable to connect to qemu/i.test(stderr)) {
@@ -65,7 +66,7 @@ const libvirtRespondingCheck = (lab: LabOnHost): DoctorCheck =>
 /** Detects an unfinished save or restore, during which guests must not be started or resumed individually. */
 async function detectUnfinishedSnapshot(host: HostReader, lab: LabOnHost): Promise<Cause | undefined> {
   const [saving, restoring] = await Promise.all([readUnfinishedSave(host, lab), readUnfinishedRestore(host, lab)]);
-  const fix = { message: 'finish the interrupted snapshot operation', command: 'lab up' };
+  const fix = { message: 'finish the interrupted snapshot operation', command: labUp };
   if (restoring !== undefined)
     return { name: 'restore-unfinished', message: `snapshot "${restoring}" is only partially restored`, fix };
   return saving === undefined ? undefined : { name: 'save-unfinished', message: describeUnfinishedSave(saving), fix };
@@ -77,6 +78,6 @@ async function createLibvirtCauseFinder(host: HostReader, lab: LabOnHost) {
     libvirtClient.readDefinitions(host),
     detectUnfinishedSnapshot(host, lab),
   ]);
-  const fix = { message: 'restart the guests to update their libvirt definitions', command: 'lab down && lab up' };
+  const fix = { message: 'restart the guests to update their libvirt definitions', command: labRestart };
   return (guest: Guest) => unfinished ?? findUuidMismatch(guest, definitions.get(guest.name)?.uuid, fix);
 }

@@ -3,13 +3,13 @@ import { readAvailableMemoryMiB } from '../../../facts/machine.ts';
 import { assertNoUnfinishedRestore } from '../../../facts/unfinished-restore.ts';
 import { parseDomainXml } from '../../../formats/domain-facts.ts';
 import { editDomainXml, addDomainOwnershipMarker } from '../../../formats/domain-xml.ts';
-import { type Guest, type Lab } from '../../../config/lab.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
 import { getHostPaths } from '../../../config/paths.ts';
 import { type Change, command, file, decodeText } from '../../../model/change.ts';
 import { UnmanagedObjectError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
-import { formatAdoptArgs, createUnmanagedError } from '../../../steps/ownership.ts';
+import { listNamesToAdopt, createUnmanagedError } from '../../../steps/ownership.ts';
 import { ensurePackagesInstalled, requirePackages } from '../../../steps/packages.ts';
 import { task } from '../../../steps/task.ts';
 import { type DomainOperations, assertNoDomainConflict } from '../domains.ts';
@@ -19,6 +19,7 @@ import { stepIds } from '../../../model/ids.ts';
 import { assertLibvirtAlreadyStarted } from './socket-activation.ts';
 import { libvirtClient } from './connection.ts';
 import { readDhcpReservations } from './dhcp.ts';
+import { advise, verbatim } from '../../../model/hint.ts';
 
 /** The driver methods shared by VMs and containers. Domain config files are libvirt XML. */
 export const libvirtBaseDriver = {
@@ -119,14 +120,16 @@ async function planDefinition(host: HostReader, lab: Lab, guest: Guest): Promise
     ];
   }
   if (!lab.adopt?.includes(name))
-    throw createUnmanagedError(`domain ${name}`, current.mark?.lab, formatAdoptArgs(lab.adopt, name));
+    throw createUnmanagedError(`domain ${name}`, current.mark?.lab, listNamesToAdopt(lab.adopt, name));
   const state = (await libvirtClient.readStates(host)).get(name);
   // The `adopt` chapter shuts down running domains. A saved domain's memory may hold unwritten filesystem data.
   if (isDomainStopped(state) && !isDomainShutOff(state))
     throw new UnmanagedObjectError(
       `cannot adopt domain ${name} while its state is "${state ?? 'saved'}"`,
-      'to resume the domain, run: ' +
-        `virsh -c ${libvirtClient.uri} ${state === 'saved' ? `start ${name}` : 'restore FILE'}`,
+      advise(
+        'to resume the domain, run: ',
+        verbatim(`virsh -c ${libvirtClient.uri} ${state === 'saved' ? `start ${name}` : 'restore FILE'}`),
+      ),
     );
   const backupPath = getHostPaths(lab).adoptedDomain(guest);
   const otherDisks = current.disks.filter(({ path }) => !desired.includes(`'${path}'`)).map(({ path }) => path);

@@ -1,5 +1,6 @@
 import { LabError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
+import { advise, labUp, verbatim } from '../../../model/hint.ts';
 
 /** The daemons that can serve qemu:///system (libvirt, "Libvirt Daemons"). */
 const daemons = ['libvirtd', 'virtqemud'];
@@ -17,6 +18,11 @@ export async function assertLibvirtAlreadyStarted(host: HostReader): Promise<voi
   throw new LabError(
     `${socketActivated} is not running on ${host.name}; ` +
       'querying libvirt would start the daemon and all autostart domains',
-    `run lab up, or start the daemon manually on ${host.name}: systemctl start ${socketActivated}`,
+    advise(
+      'run ',
+      labUp,
+      `, or start the daemon manually on ${host.name}: `,
+      verbatim(`systemctl start ${socketActivated}`),
+    ),
   );
 }

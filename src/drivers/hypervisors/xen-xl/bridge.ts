@@ -16,6 +16,7 @@ import { readOwnershipXattr } from '../../../steps/ownership.ts';
 import { planManagedFile, planManagedFileRemoval } from '../../../steps/managed-file.ts';
 import { task } from '../../../steps/task.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
+import { advise, otherLabCommand, verbatim } from '../../../model/hint.ts';
 import antiSpoofingHookScript from './anti-spoofing-hook.sh';
 
 /*
@@ -146,8 +147,12 @@ async function assertSubnetUnused(host: HostReader, lab: LabOnHost, network: Net
   const line = formatPatchedYamlLines(lab, buildNetworkPatch(lab, network, { subnet: free ?? 'SUBNET' })).join();
   throw new UnmanagedObjectError(
     `subnet ${network.subnet} is already in use on ${host.name} (interface ${overlap.nic})`,
-    `to use another subnet, add "${line}" to lab.yaml (run lab init if the file does not exist),\n` +
+    advise(
+      `to use another subnet, add "${line}" to lab.yaml (run `,
+      otherLabCommand('init'),
+      ' if the file does not exist),\n',
       'or set network.bridge to an existing bridge on the host',
+    ),
   );
 }
 
@@ -175,8 +180,11 @@ function planBridgeDeletion(
     if (domains.length === 0) return [command(remove, { stops: `the bridge ${bridge}` })];
     return [
       noticeChange(
-        `keeping ${bridge}, which is in use by ${domains.join(' and ')}; ` +
-          `to remove the bridge, run: ${remove.join(' ')}`,
+        advise(
+          `keeping ${bridge}, which is in use by ${domains.join(' and ')}; `,
+          'to remove the bridge, run: ',
+          verbatim(remove.join(' ')),
+        ),
       ),
     ];
   });

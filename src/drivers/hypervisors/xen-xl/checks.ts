@@ -18,6 +18,7 @@ import { dom0ReachableCheck } from '../xen/dom0.ts';
 import { planBridgeIsolation } from './bridge.ts';
 import { getXlGuestUnitName, xendomainsSavePath } from './guest-unit.ts';
 import { readXlDomains } from './xl-list.ts';
+import { advise, labRestart, labUp } from '../../../model/hint.ts';
 
 export const listXlChecks = (
   lab: LabOnHost,
@@ -60,7 +61,7 @@ async function createXlCauseFinder(host: HostReader, { guests }: LabOnHost) {
     const found = domains.find(({ name }) => name === guest.name)?.uuid;
     const command = `xl shutdown ${guest.name}`;
     const fix = {
-      message: 'if you started this Xen domain, shut it down before rerunning lab up',
+      message: advise('if you started this Xen domain, shut it down before rerunning ', labUp),
       command,
       where: host.name,
     };
@@ -76,14 +77,14 @@ export const createOutsideUnitCause = ({ name }: Guest): Cause => ({
   message:
     `${name} was started outside its systemd unit, ` +
     'so logging out of dom0 may disconnect its disks, and xendomains may suspend it',
-  fix: { message: 'restart the guest under its systemd unit', command: 'lab down && lab up' },
+  fix: { message: 'restart the guest under its systemd unit', command: labRestart },
 });
 
 export const createXendomainsSavedCause = (guest: Guest): Cause => ({
   name: 'guest-saved',
   message: `${guest.name} was saved by xendomains, and resuming a node with stale state is unsafe`,
   fix: {
-    message: 'discard the saved state (equivalent to a power loss) before rerunning lab up',
+    message: advise('discard the saved state (equivalent to a power loss) before rerunning ', labUp),
     command: `rm ${xendomainsSavePath(guest)}`,
     where: guest.host,
   },

@@ -23,6 +23,7 @@ import { createOutsideUnitCause, createXendomainsSavedCause, listXlChecks } from
 import { findUnitNameClashes, getXlGuestUnitName, renderXlGuestUnit, xendomainsSavePath } from './guest-unit.ts';
 import { assertSupportedXlConf, readDom0SpareMemoryMiB } from './xl-conf.ts';
 import { readXlDomains, readXlDomainTable } from './xl-list.ts';
+import { advise } from '../../../model/hint.ts';
 
 /**
  * Renders an xl disk specification. xl rejects xm's `w!`, and its default backend rejects a block device that
@@ -180,7 +181,7 @@ export function ensureXlGuestUnit(lab: Lab, guest: Guest, create: CommandChange)
       if (!isDomainAlive(state) && active === 'active') return [...changes, command(['systemctl', 'stop', unit])];
       const { message, fix } = createOutsideUnitCause(guest);
       const wasStartedManually = isDomainAlive(state) && isOff && !lab.adopt?.includes(guest.name);
-      return wasStartedManually ? [...changes, noticeChange(`${message}; ${formatFixHint(fix)}`)] : changes;
+      return wasStartedManually ? [...changes, noticeChange(advise(`${message}; `, formatFixHint(fix)))] : changes;
     },
   );
 }

@@ -4,7 +4,7 @@ import { LabError, RefusedError, UnmanagedObjectError, UnusableFileError } from 
 import type { HostReader } from '../../../model/host.ts';
 import { hasImageData } from '../../../facts/image-data.ts';
 import { createImageFileReader, readRootFilesystemOffset } from '../../../facts/image-root.ts';
-import { formatAdoptArgs, createUnmanagedError, readOwnershipXattr } from '../../../steps/ownership.ts';
+import { listNamesToAdopt, createUnmanagedError, readOwnershipXattr } from '../../../steps/ownership.ts';
 import { waitForCondition, task } from '../../../steps/task.ts';
 import type { Task } from '../../../model/step.ts';
 import type { Image, Lab } from '../../../config/lab.ts';
@@ -13,6 +13,7 @@ import { typicalRootfsBytes } from '../../../steps/images/debian-image.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import { formatRecreateHint } from '../../../steps/incomplete-files.ts';
 import { findSecrets } from '../../../model/secret-layouts.ts';
+import { advise, labUp, verbatim, joinOptionalHints } from '../../../model/hint.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
 const installerDomainName = 'Default';
@@ -84,7 +85,10 @@ function planDomainFileRemoval(host: HostReader, image: Image, text: string | un
   if (!text.includes(image.uuid))
     throw new UnmanagedObjectError(
       `cannot start the installer: ${installerDomainFile} already exists and is not part of this lab`,
-      `to move the file aside, run this on ${host.name}: mv -i ${installerDomainFile} /root/${installerDomainName}.old`,
+      advise(
+        `to move the file aside, run this on ${host.name}: `,
+        verbatim(`mv -i ${installerDomainFile} /root/${installerDomainName}.old`),
+      ),
     );
   const isEdited = parseOwnershipMarker(text) !== undefined && findUserAppendedText(text) !== '';
   const destroys = isEdited ? `your changes to ${installerDomainFile}` : undefined;
@@ -117,8 +121,12 @@ export function ensureInstallerStarted(lab: Lab, install: CommandChange): Task {
         'cannot start the installer: ' +
           `a Xen domain named ${installerDomainName} already exists and is not part of this lab`,
         installer.disks.includes(image.path)
-          ? `that domain is using ${image.path}; once its installation has finished, ` +
-              `run this on ${host.name}: xm shutdown ${installerDomainName}\nrerun lab once it is off`
+          ? advise(
+              `that domain is using ${image.path}; once its installation has finished, `,
+              `run this on ${host.name}: `,
+              verbatim(`xm shutdown ${installerDomainName}`),
+              '\nrerun lab once it is off',
+            )
           : `wait for that domain to shut down, or rename it: xm rename ${installerDomainName} OTHER`,
       );
     if (installer || (isWritten && done)) return [];
@@ -140,9 +148,13 @@ export function ensureInstallerStarted(lab: Lab, install: CommandChange): Task {
 export function waitForInstaller({ image }: Lab): Task {
   const settle = {
     timeoutMs: 7_200_000,
-    hint:
-      `to watch the installer, run this on dom0: xm console ${installerDomainName}\n` +
-      `to make the next lab up start it afresh, run this on dom0: xm destroy ${installerDomainName}`,
+    hint: advise(
+      'to watch the installer, run this on dom0: ',
+      verbatim(`xm console ${installerDomainName}`),
+      '\n',
+      'to make the next lab up start it afresh, run this on dom0: ',
+      verbatim(`xm destroy ${installerDomainName}`),
+    ),
   };
   return waitForCondition('Wait for the installer to finish', settle, async ({ host }) => {
     const { done, isWritten, installer, domainFile } = await readProgress(host, image);
@@ -173,7 +185,7 @@ export function ensureInstallationRecorded(lab: Lab): Task {
       throw createUnmanagedError(
         image.path,
         owner,
-        formatAdoptArgs(adopt, image.path),
+        listNamesToAdopt(adopt, image.path),
         'use the image as is by setting image.install to "none" in lab.yaml',
       );
     const record: Change = { is: 'new', path: installedMarkerPath(image), lab: name, write: (at) => [$`touch ${at}`] };
@@ -189,13 +201,16 @@ async function assertInstallationComplete(host: HostReader, image: Image): Promi
   if (defect === undefined) return;
   throw new LabError(
     `the installation failed: ${defect}`,
-    'check the kickstart file and the URLs under image.install in lab.yaml; to repeat the installation, run: lab up',
+    advise(
+      'check the kickstart file and the URLs under image.install in lab.yaml; to repeat the installation, run: ',
+      labUp,
+    ),
   );
 }
 
 /** @throws UnusableFileError if an adopted image has no root filesystem that lab can use */
 async function assertRootFilesystem(host: HostReader, path: string): Promise<void> {
   const error = await readRootFilesystemError(host, path);
-  const reinstall = `to reinstall the OS, ${formatRecreateHint(host, [path])}`;
-  if (error) throw new UnusableFileError(error.message, [error.hint, reinstall].join('\n'));
+  const reinstall = advise('to reinstall the OS, ', formatRecreateHint(host, [path]));
+  if (error) throw new UnusableFileError(error.message, joinOptionalHints([error.advice, reinstall], '\n'));
 }

@@ -17,6 +17,7 @@ import { chapterIds } from '../../../model/ids.ts';
 import { task } from '../../../steps/task.ts';
 import { unitJournalArgv, diagnoseWith } from '../../../steps/diagnostics.ts';
 import { xenConfigDirectoryPath } from './domain-configs.ts';
+import { labCommand } from '../../../model/hint.ts';
 
 export const xenHostDefaults = {
   name: 'dom0',
@@ -46,7 +47,7 @@ async function detectDom0Problem(host: HostReader): Promise<Cause | undefined> {
   }
   const fix = {
     message: 'boot the host under Xen, use KVM (--hypervisor kvm), or use a sandbox',
-    command: 'lab up --host sandbox',
+    command: labCommand('up', '--host', 'sandbox'),
   };
   const message = `${host.name} is not a Xen dom0: ${xenCapabilitiesPath} does not contain "control_d"`;
   return { name: 'no-dom0', message, fix };

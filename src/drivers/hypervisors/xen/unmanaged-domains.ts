@@ -16,6 +16,7 @@ import {
   readDomainConfig,
   xenAutoDirectoryPath,
 } from './domain-configs.ts';
+import { advise, verbatim } from '../../../model/hint.ts';
 
 /*
  * Unmanaged domains on a dom0, whether running or only defined in a config file. lab never reuses their names,
@@ -104,7 +105,11 @@ function createUnknownDomainError(dom0: HostReader, { place, message, hint }: Di
   const move = `mv -i ${quoteShellWord(place.file)} /root/`;
   return new UnmanagedObjectError(
     `cannot tell whether another domain uses this lab's ${resources}: ${formatLocation(place)}: ${message}`,
-    `${hint ?? 'correct the file'}\nif no domain needs the file there, run this on ${dom0.name}: ${move}`,
+    advise(
+      hint ?? 'correct the file',
+      `\nif no domain needs the file there, run this on ${dom0.name}: `,
+      verbatim(move),
+    ),
   );
 }
 
@@ -204,12 +209,18 @@ async function assertNotUsedBy(
     if (path === undefined) continue;
     const kind = /\.(kernel|initrd)$/.exec(path)?.[1] ?? 'disk';
     const copyHint = configPath
-      ? `\nif ${configPath} is only a copy, run this on ${dom0.name}: mv -i ${quoteShellWord(configPath)} /root/`
+      ? advise(
+          `\nif ${configPath} is only a copy, run this on ${dom0.name}: `,
+          verbatim(`mv -i ${quoteShellWord(configPath)} /root/`),
+        )
       : '';
     throw new UnmanagedObjectError(
       `${kind} ${path} is used by domain ${shown}, which is not part of this lab`,
-      `lab will not modify, boot or remove this ${kind} until ${name} is off ` +
-        `and no domain config file refers to the ${kind}${copyHint}`,
+      advise(
+        `lab will not modify, boot or remove this ${kind} until ${name} is off `,
+        `and no domain config file refers to the ${kind}`,
+        copyHint,
+      ),
     );
   }
 }

@@ -1,6 +1,5 @@
 import type { Lab } from '../../../config/lab.ts';
 import { filterLabToNodes } from '../../../config/nodes.ts';
-import { parseYamlSource } from '../../../config/yaml-source.ts';
 import { readCib } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { usesManagedFencing } from '../../../drivers/clusters/pacemaker/resource-file/scan.ts';
 import { isClusterManaged } from '../../../drivers/manual-cluster.ts';
@@ -25,7 +24,7 @@ export async function readFailoverSettings(
     if (value === undefined) throw new LabError(`corosync-cmapctl on ${node.name} does not list the ${name} timeout`);
     return Number(value);
   };
-  const source = parseYamlSource(lab.source, 'lab.yaml');
+  const source = lab.getFile().yaml;
   const defaults = ['token', 'consensus'].filter((key) => !source.has(['cluster', key]));
   const primitives = resources.flatMap((resource) => resource.primitives);
   return {

@@ -1,10 +1,10 @@
 import { faultsByName } from '../../faults/all.ts';
 import type { HostCommand } from '../../faults/commands.ts';
 import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
-import { appendLabSelectionFlags } from '../../../labs/session.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-outcome.ts';
 import type { LabSelector } from '../../../labs/find-lab.ts';
+import { advise, labCommand } from '../../../model/hint.ts';
 
 /** Maps each `--by` value to the fault that it injects. */
 export const faultNameByCrashMethod = { panic: 'panic', pause: 'pause', destroy: 'power' } as const;
@@ -24,8 +24,7 @@ export function createCrashScenario(
   if (fault.requiresVm && hasContainerGuests(lab))
     throw createFenceTestInputError(
       'cannot trigger a kernel panic in a container, which has no kernel of its own',
-      'to power off the guest instead, run: ' +
-        appendLabSelectionFlags(`lab fence-test --crash ${guest} --by destroy`, session),
+      advise('to power off the guest instead, run: ', labCommand('fence-test', '--crash', guest, '--by', 'destroy')),
     );
   // These faults do not use the ID, and fencing the guest clears them.
   const commands = fault.buildCommands({ lab, id: '', args: [guest], options: {} });

@@ -19,6 +19,7 @@ import { hasHostBooted, readSandboxInitPid } from '../host/start.ts';
 import { renderDom0DomainXml } from './domain.ts';
 import { quoteSshPath } from '../../../model/quote.ts';
 import { dom0Address, dom0SshKeyPath, dom0KnownHostsPath } from './image.ts';
+import { advise, labCommand } from '../../../model/hint.ts';
 
 /** Builds a virsh command. `-k 0` disables keepalives, because a busy libvirtd can take over 30 s to respond. */
 const sandboxVirshArgv = (...args: readonly string[]) => ['virsh', '-k', '0', '-c', 'qemu:///system', ...args] as const;
@@ -134,7 +135,11 @@ function listDom0Files(lab: Lab): readonly GuestFileSpec[] {
 export async function readDom0SshTarget(local: HostReader, paths: SandboxPaths) {
   const initPid = await readSandboxInitPid(local, paths);
   if (!(initPid && (await local.stat(`/proc/${initPid}/root/run/libvirt/qemu/dom0.pid`))))
-    throw new NotReadyError('sandbox.dom0', 'the sandbox is not running', 'to start it, run: lab sandbox up');
+    throw new NotReadyError(
+      'sandbox.dom0',
+      'the sandbox is not running',
+      advise('to start it, run: ', labCommand('sandbox', 'up')),
+    );
   const toSshPath = (file: string) => quoteSshPath(join(paths.changes, file));
   const settings = [
     // `-i` cannot name a file with a % in its path: ssh checks the path as it is, and then expands it.

@@ -5,6 +5,7 @@ import { quoteShellWord } from '../../../model/quote.ts';
 import type { SandboxMachine } from '../../../config/lab.ts';
 import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
+import { advise, verbatim, joinHints, type Hint } from '../../../model/hint.ts';
 
 /*
  * Some machines disable unprivileged user namespaces. `lab up` needs one to run the sandbox, and `lab destroy`
@@ -53,7 +54,7 @@ export function createAppArmorProfile(program: string): { readonly path: string;
  * because lab may already have an AppArmor profile.
  * @returns a multi-line hint with the narrowest fix first, or undefined if there is no such setting
  */
-export async function readUserNamespaceHint(host: HostReader, machine: SandboxMachine): Promise<string | undefined> {
+export async function readUserNamespaceHint(host: HostReader, machine: SandboxMachine): Promise<Hint | undefined> {
   const program = getExecutablePath();
   const profile = createAppArmorProfile(program);
   const [hasProfile, restrictsUnshare, ...values] = await Promise.all([
@@ -67,10 +68,19 @@ export async function readUserNamespaceHint(host: HostReader, machine: SandboxMa
     ...(restrictsUnshare ? [`sudo apparmor_parser -R ${unshareProfile}`] : []),
   ];
   if (commands.length === 0) return undefined;
-  const systemWideFix = ['allow user namespaces system-wide until the next reboot', `  run: ${commands.join(' && ')}`];
+  const systemWideFix = [
+    'allow user namespaces system-wide until the next reboot',
+    advise('  run: ', verbatim(commands.join(' && '))),
+  ];
   // On a remote machine, commands are started by sshd, so a profile for lab would not apply.
   const profileHelps = commands.length === 1 && blocking[0]?.name === ubuntuSysctl && !machine.login && !hasProfile;
-  const profileFix = [`permanently allow user namespaces for ${program} only`, `  run: ${profile.install}`];
+  const profileFix = [
+    `permanently allow user namespaces for ${program} only`,
+    advise('  run: ', verbatim(profile.install)),
+  ];
   const fixes = [...(profileHelps ? [profileFix] : []), systemWideFix];
-  return fixes.map((lines) => lines.join('\n')).join('\nor ');
+  return joinHints(
+    fixes.map((lines) => joinHints(lines, '\n')),
+    '\nor ',
+  );
 }

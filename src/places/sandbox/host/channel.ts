@@ -9,6 +9,7 @@ import { findOtherUserSandboxHint } from '../running-sandboxes.ts';
 import type { SandboxPaths } from './paths.ts';
 import { sanitizedEnvArgv } from '../../../hosts/namespaces/index.ts';
 import { sandboxNamespaceFlags, getSandboxNsenterArgs, readSandboxInitPid } from './start.ts';
+import { advise, labCommand, labUp } from '../../../model/hint.ts';
 
 /**
  * Wraps a command in a new pseudo-terminal with script(1). Given the user's terminal, root in the sandbox could
@@ -36,7 +37,7 @@ export async function openSandboxChannel(host: ShellHost, paths: SandboxPaths): 
   if (!(initPid && (await hasBooted(host, initPid)))) {
     const hint =
       (initPid ? undefined : await findOtherUserSandboxHint(host, paths)) ??
-      `to start it, run: lab up${paths.machine.login ? ` --host ${paths.machine.login.at}` : ''}`;
+      advise('to start it, run: ', paths.machine.login ? labCommand('up', '--host', paths.machine.login.at) : labUp);
     throw new NotReadyError('sandbox.run', 'the sandbox is not running', hint);
   }
   // `lab test` runs a non-root user's tests in the sandbox's user namespace, so this process may already be in it.

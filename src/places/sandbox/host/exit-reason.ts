@@ -4,6 +4,7 @@ import { type HostReader, formatHostName } from '../../../model/host.ts';
 import { readProcFile, readRunningPid } from '../running-pid.ts';
 import { buildEnableLingerHint } from './logout.ts';
 import type { SandboxPaths } from './paths.ts';
+import { type Hint, advise } from '../../../model/hint.ts';
 
 /**
  * Explains why a sandbox host is not running, based on the file written by monitor-sandbox.sh.
@@ -11,7 +12,7 @@ import type { SandboxPaths } from './paths.ts';
  * @returns a sentence that refers to the sandbox as "it", plus a hint if the exit was preventable; undefined if it
  *   is running or was never started
  */
-export async function readSandboxExitReason(host: HostReader, paths: SandboxPaths): Promise<string | undefined> {
+export async function readSandboxExitReason(host: HostReader, paths: SandboxPaths): Promise<Hint | undefined> {
   const [running, pidFile, bytes, currentBootId] = await Promise.all([
     readRunningPid(host, paths),
     host.stat(paths.pid),
@@ -32,8 +33,9 @@ async function describeExitReason(
   host: HostReader,
   machine: SandboxMachine,
   reason: string,
-): Promise<string | undefined> {
-  if (reason === 'logout') return `it stopped when you logged out\n${await buildEnableLingerHint(host, machine)}`;
+): Promise<Hint | undefined> {
+  if (reason === 'logout')
+    return advise('it stopped when you logged out\n', await buildEnableLingerHint(host, machine));
   const memoryHint = 'reduce guests.NAME.memory in lab.yaml (for example, to 384M)';
   return new Map([
     ['shutdown', `${formatHostName(host.name)} was shut down or rebooted`],

@@ -1,16 +1,19 @@
 import type { SandboxMachine } from '../../../config/lab.ts';
 import { type HostReader, formatHostName } from '../../../model/host.ts';
+import { advise, verbatim, type Hint, indentHint } from '../../../model/hint.ts';
 
 const readUsername = async (host: HostReader) => (await host.read(['id', '-un'])).stdout.trim();
 
 /**
  * Builds the hint for keeping a sandbox running after logout. Without polkit(8), only root can enable lingering.
  */
-export async function buildEnableLingerHint(host: HostReader, { login }: SandboxMachine): Promise<string> {
+export async function buildEnableLingerHint(host: HostReader, { login }: SandboxMachine): Promise<Hint> {
   const command = `loginctl enable-linger ${await readUsername(host)}`;
-  return (
-    `to prevent this, run${login ? ' on the server' : ''}: ${command}\n` +
-    `if permission is denied, run: sudo ${command}`
+  return advise(
+    `to prevent this, run${login ? ' on the server' : ''}: `,
+    verbatim(command),
+    '\nif permission is denied, run: ',
+    verbatim(`sudo ${command}`),
   );
 }
 
@@ -19,7 +22,7 @@ export async function buildEnableLingerHint(host: HostReader, { login }: Sandbox
  * @param host - the machine that runs the sandbox
  * @returns undefined if no warning is needed
  */
-export async function buildLogoutWarning(host: HostReader, machine: SandboxMachine): Promise<string | undefined> {
+export async function buildLogoutWarning(host: HostReader, machine: SandboxMachine): Promise<Hint | undefined> {
   if (machine.isRoot || !(await host.stat('/run/systemd/system'))) return undefined;
   const user = await readUsername(host);
   // Without a session name, loginctl(1) shows logind's settings.
@@ -36,7 +39,7 @@ export async function buildLogoutWarning(host: HostReader, machine: SandboxMachi
   const warning = isKilled
     ? `the lab will stop when your last login session on ${where} closes${closes}`
     : `a login session for ${user} is being kept open on ${where}; closing that session will stop the lab`;
-  return `${warning}\n${await buildEnableLingerHint(host, machine)}`.replaceAll('\n', '\n  ');
+  return indentHint(advise(`${warning}\n`, await buildEnableLingerHint(host, machine)), 2);
 }
 
 /**

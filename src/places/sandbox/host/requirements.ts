@@ -9,7 +9,8 @@ import { buildPackageInstallHint } from '../../../steps/packages.ts';
 import { readUserNamespaceHint } from './allow-namespaces.ts';
 import { type SandboxPaths, listSandboxHosts } from './paths.ts';
 import { findNearestExistingPath, runSandboxPreflight } from './preflight.ts';
-import { formatSudoRerunCommand } from '../../../labs/session.ts';
+import { getSudoRerunCommand } from '../../../labs/session.ts';
+import { advise, labCommand, otherLabCommand, verbatim, indentHint, joinHints } from '../../../model/hint.ts';
 
 /** The memory that a sandbox host needs in addition to its guests. */
 const overheadMiB = 256;
@@ -25,7 +26,7 @@ const restartBytes = 0.2 * 1024 ** 3;
 const runAsRootHint = ({ login }: SandboxMachine) =>
   login
     ? `log in as root with --host ${login.at.replace(/\/\/(.*@)?/, '//root@')}`
-    : `run lab as root: ${formatSudoRerunCommand()}`;
+    : advise('run lab as root: ', getSudoRerunCommand());
 
 const readStdout = async (host: HostReader, ...argv: Argv) => (await host.read(argv)).stdout.trim();
 
@@ -48,7 +49,7 @@ export async function assertSupportedCpu(host: HostReader, vms: VmLab | undefine
   if (problem)
     throw new UnsuitableMachineError(
       `${formatHostName(host.name)} cannot run this lab: ${problem.message}`,
-      problem.hint.replaceAll('\n', '\n  '),
+      indentHint(problem.hint, 2),
     );
 }
 
@@ -74,10 +75,10 @@ export async function assertSandboxRequirements(host: Host, tools: readonly stri
     (problem) => problem ?? [],
   );
   if (missing.length === 0) return;
-  const lines = missing.map(({ message, hint }) => `- ${message}\n${hint.replace(/^/gm, '    ')}`);
+  const lines = missing.map(({ message, hint }) => advise(`- ${message}\n    `, indentHint(hint, 4)));
   throw new UnsuitableMachineError(
     `${formatHostName(host.name)} cannot run a lab yet${machine.login ? '; run these commands on that machine' : ''}:`,
-    lines.join('\n  '),
+    joinHints(lines, '\n  '),
   );
 }
 
@@ -87,7 +88,7 @@ async function checkKernel(host: HostReader): Promise<UnmetRequirement | undefin
   const [major = 0, minor = 0] = release.split('.').map(Number);
   const isTooOld = major < 5 || (major === 5 && minor < 11);
   if (!isTooOld) return undefined;
-  const hint = 'boot a newer kernel, or use another machine: lab up --host ssh://HOST';
+  const hint = advise('boot a newer kernel, or use another machine: ', labCommand('up', '--host', 'ssh://HOST'));
   return { message: `Linux 5.11 or later is required (found ${release})`, hint };
 }
 
@@ -106,9 +107,9 @@ async function checkPackages(
   try {
     const commands = await buildPackageInstallHint(host, tools, machine.isRoot ? '' : 'sudo ');
     if (commands === '' || (await canAutoInstallPackages(host, machine))) return undefined;
-    return { message: 'required packages are missing', hint: `run: ${commands}` };
+    return { message: 'required packages are missing', hint: advise('run: ', verbatim(commands)) };
   } catch (error) {
-    if (error instanceof RefusedError) return { message: error.message, hint: error.hint ?? '' };
+    if (error instanceof RefusedError) return { message: error.message, hint: error.advice ?? '' };
     throw error;
   }
 }
@@ -136,7 +137,7 @@ async function checkSandboxStarts(
   if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(failure)) return { message, hint: otherDiskHint };
   const hint = await readUserNamespaceHint(host, machine);
   const alternative = machine.isRoot ? `if you are in a container, ${privilegedHint}` : runAsRootHint(machine);
-  if (hint !== undefined) return { message, hint: `${hint}\nor ${alternative}` };
+  if (hint !== undefined) return { message, hint: advise(hint, '\nor ', alternative) };
   if (!isPrepared && !failure.startsWith('unshare: unshare failed')) return undefined;
   return { message, hint: alternative };
 }
@@ -145,9 +146,11 @@ async function checkTunDevice(host: HostReader): Promise<UnmetRequirement | unde
   const path = '/dev/net/tun';
   const { code } = await host.read(['test', '-r', path, '-a', '-w', path]);
   if (code === 0) return undefined;
-  const hint = `make the device accessible to all users, as most distributions do (lasts until the next reboot)
-  run: sudo sh -c 'modprobe tun; chmod a+rw ${path}'
-or, if you are in a container, ${privilegedHint}`;
+  const hint = advise(
+    'make the device accessible to all users, as most distributions do (lasts until the next reboot)\n  run: ',
+    verbatim(`sudo sh -c 'modprobe tun; chmod a+rw ${path}'`),
+    `\nor, if you are in a container, ${privilegedHint}`,
+  );
   return { message: `cannot open ${path}`, hint };
 }
 
@@ -173,7 +176,7 @@ async function checkDiskAndMemory(
   const memoryHint = 'close other programs, or reduce guests.NAME.memory in lab.yaml (for example, to 384M)';
   const needed = exists ? restartBytes : newLabBytes;
   // Do not suggest another `directory` for an existing lab, because that would create a new one.
-  const diskHint = exists ? 'to free up disk space, run: lab prune' : otherDiskHint;
+  const diskHint = exists ? advise('to free up disk space, run: ', otherLabCommand('prune')) : otherDiskHint;
   const problems: UnmetRequirement[] = [];
   if (free < needed) {
     const message = `the lab needs ${formatGiB(needed)} of disk space, but ${path} has only ${formatGiB(free)} free`;
@@ -207,7 +210,7 @@ async function checkSubordinateIds(host: HostReader): Promise<UnmetRequirement |
   const ends = tables.flat().map(([, start, count]) => (Number(start) || 0) + (Number(count) || 0));
   const firstFree = Math.max(100_000, ...ends);
   const range = `${firstFree}-${firstFree + 65_535}`;
-  const hint = `run: sudo usermod --add-subuids ${range} --add-subgids ${range} ${username}`;
+  const hint = advise('run: ', verbatim(`sudo usermod --add-subuids ${range} --add-subgids ${range} ${username}`));
   return { message: `${username} has fewer than 65536 subordinate IDs in /etc/subuid or /etc/subgid`, hint };
 }
 
@@ -219,7 +222,7 @@ async function checkCgroup(host: HostReader, machine: SandboxMachine): Promise<U
   const [username, uid] = await readUser(host);
   if (await host.stat('/run/systemd/system')) {
     if (await host.stat(`/run/user/${uid}/systemd/private`)) return undefined;
-    const hint = `run: sudo loginctl enable-linger ${username}`;
+    const hint = advise('run: ', verbatim(`sudo loginctl enable-linger ${username}`));
     return { message: `no systemd user instance is running for ${username}`, hint };
   }
   const currentCgroup = /^0::(.*)$/m.exec(decodeText(await host.readFile('/proc/self/cgroup')) ?? '')?.[1] ?? '';

@@ -7,6 +7,7 @@ import { toInlineScript } from '../../../model/sh.ts';
 import { inUserNamespaceArgv } from '../namespaces.ts';
 import { readProcFile } from '../running-pid.ts';
 import { listSandboxHosts } from './paths.ts';
+import { advise, verbatim, type Hint, joinHints } from '../../../model/hint.ts';
 import probeLimitsScript from './probe-limits.pl';
 
 /**
@@ -53,7 +54,7 @@ export async function assertUserLimits(hosts: HostPool, lab: Lab, containers: re
     ? runOrThrow(hosts.host(sandboxHost.name), probe)
     : runOrThrow(machine, inUserNamespaceArgv(probe)));
   const available = result.stdout.split(' ').map(Number);
-  const lines: string[] = [];
+  const lines: Hint[] = [];
   for (const [n, { what, setting }] of limits.entries()) {
     const free = available[n] ?? 0;
     const need = needs[n] ?? 0;
@@ -65,7 +66,7 @@ export async function assertUserLimits(hosts: HostPool, lab: Lab, containers: re
   const remoteNote = sandboxHosts[0].machine.login ? '; run these commands on that machine' : '';
   throw new UnsuitableMachineError(
     `a per-user limit on ${formatHostName(machine.name)} is too low${remoteNote}:`,
-    lines.join('\n  '),
+    joinHints(lines, '\n  '),
   );
 }
 
@@ -85,19 +86,21 @@ export async function countSandboxesWithinLimits(
   return Math.min(...needs.map((need, n) => Math.floor((available[n] ?? 0) / need)));
 }
 
-async function buildSysctlHint(machine: HostReader, setting: string, need: number): Promise<readonly string[]> {
+async function buildSysctlHint(machine: HostReader, setting: string, need: number): Promise<readonly Hint[]> {
   const current = Number(await readProcFile(machine, `sys/${setting.replaceAll('.', '/')}`));
   return [
     '    stop other labs or programs, or raise the limit until the next reboot',
-    `    run: sudo sysctl ${setting}=${Math.max(2 * current, current + need)}`,
+    advise('    run: ', verbatim(`sudo sysctl ${setting}=${Math.max(2 * current, current + need)}`)),
   ];
 }
 
-async function buildProcessLimitHint(machine: HostReader): Promise<readonly string[]> {
+async function buildProcessLimitHint(machine: HostReader): Promise<readonly Hint[]> {
   const uid = (await machine.read(['id', '-u'])).stdout.trim();
   return [
     '    stop other labs or programs, or raise the limit (nproc in /etc/security/limits.conf or systemd TasksMax)',
-    '    to see both limits, run: grep processes /proc/self/limits; ' +
-      `systemctl show --property TasksMax user-${uid}.slice`,
+    advise(
+      '    to see both limits, run: ',
+      verbatim(`grep processes /proc/self/limits; systemctl show --property TasksMax user-${uid}.slice`),
+    ),
   ];
 }

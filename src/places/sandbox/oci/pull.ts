@@ -41,6 +41,7 @@ import { runChapters, type CommonRunOptions } from '../../../api/run-chapters.ts
 import { emitNotice } from '../../../labs/session.ts';
 import type { LabContext } from '../../../labs/context.ts';
 import { resolveGuestImage } from '../chapter.ts';
+import { advise, labUp, verbatim } from '../../../model/hint.ts';
 
 /*
  * OCI images are pulled and inspected before the run, so that an unusable one is rejected before anything is
@@ -75,7 +76,7 @@ const runSetupChapter = (
   options: CommonRunOptions,
   title: string,
   write: (lines: RecipeBuilder) => void,
-) => runChapters(context, [chapter('sandbox', title, write)([])], { ...options, command: 'lab up', mayBeAbsent: true });
+) => runChapters(context, [chapter('sandbox', title, write)([])], { ...options, command: labUp, mayBeAbsent: true });
 
 const hasTools = async ({ hosts }: LabContext) =>
   (await hosts.host('local').read(['which', ...ociToolPackages])).code === 0;
@@ -89,9 +90,15 @@ async function installToolsIfMissing(context: LabContext, options: CommonRunOpti
   if (await hasTools(context)) return true;
   const local = context.hosts.host('local');
   const machine = getLocalMachine();
-  const installHint = `run: ${await buildPackageInstallHint(local, ociToolPackages, machine.isRoot ? '' : 'sudo ')}`;
+  const installHint = advise(
+    'run: ',
+    verbatim(await buildPackageInstallHint(local, ociToolPackages, machine.isRoot ? '' : 'sudo ')),
+  );
   if (options.dryRun) {
-    emitNotice(context.session, `cannot inspect OCI images without ${ociToolPackages.join(' and ')}; ${installHint}`);
+    emitNotice(
+      context.session,
+      advise(`cannot inspect OCI images without ${ociToolPackages.join(' and ')}; `, installHint),
+    );
     return false;
   }
   if (!(await canAutoInstallPackages(local, machine)))

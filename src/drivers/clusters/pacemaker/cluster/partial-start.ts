@@ -3,6 +3,7 @@ import { command } from '../../../../model/change.ts';
 import type { Task } from '../../../../model/step.ts';
 import { waitForCondition, task } from '../../../../steps/task.ts';
 import { readPacemakerState } from '../crm-mon.ts';
+import { advise, labCommand } from '../../../../model/hint.ts';
 
 /** Lets the running nodes reach quorum without the absent ones. */
 export function ensureWaitForAllCancelled(): Task {
@@ -19,7 +20,7 @@ export function ensureWaitForAllCancelled(): Task {
 
 /** Waits until the cluster has fenced the nodes that are not present. */
 export function waitForAbsentNodesFenced(present: readonly Guest[]): Task {
-  const settle = { timeoutMs: 180_000, hint: 'to check that fencing works, run: lab doctor' };
+  const settle = { timeoutMs: 180_000, hint: advise('to check that fencing works, run: ', labCommand('doctor')) };
   return waitForCondition('Wait for the absent nodes to be fenced', settle, async ({ host }) => {
     const view = await readPacemakerState(host);
     if (!view) return 'Pacemaker is not responding';

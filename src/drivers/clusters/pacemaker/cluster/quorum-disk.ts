@@ -10,6 +10,7 @@ import type { GuestFileSpec } from '../../../../steps/guest-files.ts';
 import { task } from '../../../../steps/task.ts';
 import { assertDiskBlank } from '../../assert-blank.ts';
 import { unitJournalArgv, diagnoseWith } from '../../../../steps/diagnostics.ts';
+import { advise, chainCommands, labCommand, labSsh, labUp } from '../../../../model/hint.ts';
 
 /*
  * sbd is the daemon that monitors the quorum disk (docs/internals/decisions/003-the-quorum-disk.md). Its package
@@ -55,7 +56,7 @@ export function ensureSbdDiskInitialised(on: HostName, lab: Lab, disk: Disk): Ta
     if (dump.code === 127)
       throw new RefusedError(
         `sbd is not installed on ${on}: its image was built for a lab without a quorum disk`,
-        'to rebuild the image and the guests, run: lab destroy && lab up',
+        advise('to rebuild the image and the guests, run: ', chainCommands(labCommand('destroy'), labUp)),
       );
     const header = dump.code === 0 ? parseSbdHeader(dump.stdout) : undefined;
     if (header === undefined) {
@@ -67,13 +68,13 @@ export function ensureSbdDiskInitialised(on: HostName, lab: Lab, disk: Disk): Ta
     if (nodes.length > 0 && !nodes.some((node) => lab.guests.some(({ name }) => name === node)))
       throw new RefusedError(
         `${device} is another cluster's quorum disk: it has slots for ${nodes.join(', ')}`,
-        `to inspect it, run: lab ssh ${on} -- sbd -d ${device} list`,
+        advise('to inspect it, run: ', labSsh(on, 'sbd', '-d', device, 'list')),
       );
     if (header.watchdog === watchdog && header.msgwait === msgwait) return [];
     throw new RefusedError(
       `quorum disk ${device} has timeouts of ${header.watchdog} s (watchdog) and ${header.msgwait} s (msgwait), ` +
         `but a token timeout of ${token} ms requires ${watchdog} s and ${msgwait} s`,
-      `stop corosync on all guests, then reinitialise the disk: lab ssh ${on} -- ${initialise.argv.join(' ')}`,
+      advise('stop corosync on all guests, then reinitialise the disk: ', labSsh(on, ...initialise.argv)),
     );
   });
 }

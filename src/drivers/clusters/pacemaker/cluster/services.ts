@@ -6,6 +6,7 @@ import type { Task } from '../../../../model/step.ts';
 import { ensureServiceState } from '../../../../steps/service.ts';
 import { task } from '../../../../steps/task.ts';
 import { unitJournalArgv, diagnoseWith } from '../../../../steps/diagnostics.ts';
+import { advise, labSsh } from '../../../../model/hint.ts';
 
 /**
  * Starts one of the cluster's systemd services on a node.
@@ -20,7 +21,7 @@ export function ensureClusterUnitStarted(on: HostName, start: CommandChange): Ta
     if (changes.length === 0 || !isMasked) return changes;
     throw new RefusedError(
       `${unit} is masked on ${on}`,
-      `to unmask it, run: lab ssh ${on} -- systemctl unmask ${unit}`,
+      advise('to unmask it, run: ', labSsh(on, 'systemctl', 'unmask', unit)),
     );
   });
 }

@@ -8,6 +8,7 @@ import { type PacemakerState, readPacemakerState, planResourceRetry } from '../c
 import { storageResourceIds, renderStorageCibConfig } from '../resource-file/desired-resources.ts';
 import { RefusedError } from '../../../../model/errors.ts';
 import { createResourceDiagnoser } from '../diagnosis/failed-starts.ts';
+import { advise, labSsh } from '../../../../model/hint.ts';
 
 const retryMountDescription = placeholderChange(
   'if a new guest tried to mount the disk before its journal was added, run: crm_resource --cleanup',
@@ -50,7 +51,7 @@ export function waitForSharedDiskMounted(on: HostName, lab: Lab, guests = lab.gu
 function assertMountAllowed(state: PacemakerState, guests: readonly string[], node: string): void {
   const problem = `the shared disk is not mounted on ${guests.join(', ')}`;
   const createError = (reason: string, fix: string) =>
-    new RefusedError(`${problem}: ${reason}`, `to allow the mount, run: lab ssh ${node} -- ${fix}`);
+    new RefusedError(`${problem}: ${reason}`, advise('to allow the mount, run: ', labSsh(node, fix)));
   const setting = state.switchedOff.find(
     ({ name, node: affectedNode }) =>
       name !== 'stonith-enabled' && (affectedNode === undefined || guests.includes(affectedNode)),

@@ -7,6 +7,7 @@ import { decodeText } from '../../../../model/change.ts';
 import type { HostReaders } from '../../../../model/step.ts';
 import { renderCorosyncConf, corosyncPaths, mergeCorosyncConf } from '../cluster/corosync-conf.ts';
 import { unitJournalArgv, readDiagnosticOutput } from '../../../../steps/diagnostics.ts';
+import { advise, labRestart, labSsh, labUp } from '../../../../model/hint.ts';
 
 /** Counts the peers that corosync can reach over any link. Undefined if it is not running or not using knet. */
 async function readPeerCount(guest: HostReader): Promise<number | undefined> {
@@ -27,7 +28,7 @@ async function detectPartition(lab: LabOnHost, readers: HostReaders): Promise<Ca
     fix: {
       message:
         'make sure that no firewall rule or route blocks UDP port 5405 between the nodes, then restart the guests',
-      command: 'lab down && lab up',
+      command: labRestart,
     },
   };
 }
@@ -52,8 +53,8 @@ async function detectCrashLoop(lab: LabOnHost, readers: HostReaders): Promise<Ca
       ...errors.slice(1, 3),
     ].join(';'),
     fix: {
-      message: 'check the log and fix the cause before rerunning lab up',
-      command: `lab ssh ${guest} -- journalctl -n 30 -u pacemaker`,
+      message: advise('check the log and fix the cause before rerunning ', labUp),
+      command: labSsh(guest, 'journalctl', '-n', '30', '-u', 'pacemaker'),
     },
   };
 }
@@ -84,7 +85,7 @@ export function corosyncFilesInSyncCheck(lab: LabOnHost): DoctorCheck {
   const { conf, key } = corosyncPaths;
   const restartFix = {
     message: 'restart the guests to rewrite the corosync configuration and key',
-    command: 'lab down && lab up',
+    command: labRestart,
   };
   return refineCheck(configInSyncCheck(lab, [conf, key], restartFix), async (readers) => {
     const { answers } = await readFromAllGuests(

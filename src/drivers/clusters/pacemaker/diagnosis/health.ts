@@ -6,6 +6,7 @@ import type { HostReaders, Task } from '../../../../model/step.ts';
 import { waitForCondition } from '../../../../steps/task.ts';
 import { healthCheckArgv, parseHealthResult } from '../../service/health.ts';
 import type { ServiceNodeHealth } from '../../view.ts';
+import { advise, labSsh } from '../../../../model/hint.ts';
 
 /* With Pacemaker, `cluster.health` covers what the cluster cannot see, such as replication that is catching up. */
 
@@ -23,7 +24,7 @@ export async function readFailedHealthChecks({ on }: HostReaders, nodes: readonl
 
 /** Waits until the health program succeeds on every node. */
 export function waitForNodesHealthy(lab: NodesOnlyLab): Task {
-  const hint = `to repeat the health check, run: lab ssh ${getPrimaryGuest(lab).name} -- ${HEALTH_CHECK_PATH}`;
+  const hint = advise('to repeat the health check, run: ', labSsh(getPrimaryGuest(lab).name, HEALTH_CHECK_PATH));
   return waitForCondition('Wait for your health check to pass', { timeoutMs: 120_000, hint }, async (readers) => {
     const failed = await readFailedHealthChecks(readers, lab.guests);
     return failed.map(({ message }) => message).join('; ') || undefined;

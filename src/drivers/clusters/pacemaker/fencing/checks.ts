@@ -30,6 +30,7 @@ import { createRemoveDeviceFix } from './levels.ts';
 import { fencingChecksumProperty } from './checksum.ts';
 import { findGuestsWithLabFencing, createFencingContext } from './steps.ts';
 import { usesManagedFencing } from '../resource-file/scan.ts';
+import { labUp } from '../../../../model/hint.ts';
 
 const restoreFencingFix = createRerunChaptersFix("restore lab's fencing configuration", chapterIds.cluster);
 
@@ -68,7 +69,7 @@ const pacemakerCheck = (
 function addDeviceFix({ lab, agents: [agent] }: FencingContext, node: string): Fix {
   if (lab.cluster.stack !== 'none') {
     const message = `apply your resource file (cluster.resources) once it has a fence device for ${node}`;
-    return usesManagedFencing(lab) ? restoreFencingFix : { message, command: 'lab up' };
+    return usesManagedFencing(lab) ? restoreFencingFix : { message, command: labUp };
   }
   const { name, options } = assertDefined(agent, 'a fence agent');
   const values = { pcmk_host_map: `${node}:${node}`, ...options(lab, getGuestByName(lab, node)) };

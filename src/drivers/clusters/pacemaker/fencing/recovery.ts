@@ -5,6 +5,7 @@ import { resourceCleanupCommand } from '../crm-mon.ts';
 import { type RespondingNode, type FencedGuest, readFencedGuests, describeFencedGuest } from './fenced-guests.ts';
 import { getResourceFileName } from '../resource-file/user-configuration.ts';
 import type { ResourceFileContext } from '../resource-file/context.ts';
+import { advise, labUp } from '../../../../model/hint.ts';
 
 /* Handles guests that are fenced during `lab up` because one of the user's resources failed to stop. */
 
@@ -34,7 +35,7 @@ export function planAbortAfterFencing(
   { state }: RespondingNode,
 ): readonly Change[] {
   const reason = fenced.map(describeFencedGuest).join('; ');
-  const hint = `fix ${getResourceFileName(lab)} or the resource agent, then run: lab up`;
+  const hint = advise(`fix ${getResourceFileName(lab)} or the resource agent, then run: `, labUp);
   // Fail when applied rather than during planning, because earlier steps in the plan may still fix the resource.
   const act = () => Promise.reject(new RefusedError([reason, ...state.failed].join('; '), hint));
   return [{ is: 'act', message: `abort unless an earlier step has fixed this problem: ${reason}`, act }, wait(reason)];

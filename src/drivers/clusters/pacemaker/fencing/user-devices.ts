@@ -11,6 +11,7 @@ import { listGuestNics } from '../../../../config/networks.ts';
 import type { FenceAgentOptions, FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { renderPrimitive, listSelfAndDescendants } from '../cib.ts';
 import { getFenceOperationTimeouts } from './delay.ts';
+import type { Hint } from '../../../../model/hint.ts';
 
 /*
  * Fence devices in the user's resource file. An exported configuration contains the addresses and passwords of real
@@ -229,7 +230,7 @@ export function renderReplacementDevice(
   lab: Lab,
   agents: readonly FenceAgent[],
   device: UserFenceDevice,
-): string | { readonly message: string; readonly hint: string } {
+): string | { readonly message: string; readonly hint: Hint } {
   const { id, meta } = device;
   const guests = listFenceTargets(lab, device);
   if (guests.length === 0) {

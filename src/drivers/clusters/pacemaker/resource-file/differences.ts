@@ -12,6 +12,7 @@ import { createFencingContext } from '../fencing/steps.ts';
 import { createResourceFileSource } from './source.ts';
 import { getResourceFileName } from './user-configuration.ts';
 import { listFencingResources } from './desired-resources.ts';
+import { formatHint } from '../../../../model/hint.ts';
 
 /** Lists the settings that lab added to a complete cluster configuration that does not mention them. */
 function listAddedSettings(lab: Lab, cib: string): readonly string[] {
@@ -52,7 +53,7 @@ async function readUserFencingGaps(lab: Lab, cluster: FencingContext): Promise<r
   return (await detectFencingGaps(cluster, isComplete)).map((gap) => {
     const { node } = gap;
     const message = describeFencingGap(gap);
-    if ('cause' in gap) return { node, message, fix: gap.cause.fix.message };
+    if ('cause' in gap) return { node, message, fix: formatHint(gap.cause.fix.message) };
     if (gap.is === 'stopped') return { node, message };
     return {
       node,

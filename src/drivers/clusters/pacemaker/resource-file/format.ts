@@ -1,4 +1,5 @@
 import { InvalidInputError, invalidInput, getLocationAtOffset } from '../../../../model/errors.ts';
+import { type Hint, advise, labUp, verbatim } from '../../../../model/hint.ts';
 
 /** The format of a resource file. `program` starts with a shebang, and `sh` is anything else: see `assertIsScript`. */
 export type ResourceFileFormat = 'xml' | 'crm-show' | 'crm-shell' | 'program' | 'sh';
@@ -43,9 +44,12 @@ const pathOrVariable = /["']?(?:\.{0,2}\/|~\/|\$)\S/.source;
 /** Matches a command that runs code from another file, which may call such a program. */
 const otherCode = new RegExp(`${commandStart}(?:${interpreter}|${pathOrVariable})`, 'm');
 
-const exportHint =
-  'on a node in the original cluster, run: pcs cluster cib > resources.xml\n' +
-  '  then set cluster.resources to "resources.xml" in lab.yaml';
+const exportHint = advise(
+  'on a node in the original cluster, run: ',
+  verbatim('pcs cluster cib > resources.xml'),
+  '\n',
+  '  then set cluster.resources to "resources.xml" in lab.yaml',
+);
 
 /**
  * Checks that a file of no other format is a shell script: it starts like a command, and calls something that could
@@ -56,7 +60,7 @@ const exportHint =
 export function assertIsScript(text: string, file: string, installed: readonly string[] = []): void {
   const code = blankComments(text);
   const start = code.search(/\S/);
-  const refuse = (offset: number, message: string, hint: string) =>
+  const refuse = (offset: number, message: string, hint: Hint) =>
     new InvalidInputError([{ place: getLocationAtOffset(text, offset, file), message, hint }]);
   // In a script, XML follows a here-document's operator or an opening quote.
   const xmlStart = code.search(/^[ \t]*<(\?xml|cib|configuration)\b/m);
@@ -93,7 +97,7 @@ export function assertHasCommands(text: string, file: string): void {
       file,
       'this file contains no commands',
       /# *(sudo +)?(pcs|crm) /.test(text)
-        ? 'remove the "#" or shell prompt before each command, then run: lab up'
-        : 'add pcs or crm commands, or empty the file to remove all of its resources, then run: lab up',
+        ? advise('remove the "#" or shell prompt before each command, then run: ', labUp)
+        : advise('add pcs or crm commands, or empty the file to remove all of its resources, then run: ', labUp),
     );
 }

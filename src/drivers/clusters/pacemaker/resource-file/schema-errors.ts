@@ -5,6 +5,7 @@ import { createLocator } from '../../../../util/locator.ts';
 import { quoteShellWord } from '../../../../model/quote.ts';
 import { getElementId } from '../cib-attributes.ts';
 import { listSelfAndDescendants } from '../cib.ts';
+import { advise, labSsh, verbatim, type Hint } from '../../../../model/hint.ts';
 
 /* Pacemaker validates the merged CIB. These functions report its objections at their place in the user's file. */
 
@@ -27,16 +28,17 @@ export function listDuplicateIds(configuration: Element, text: string, file: str
 }
 
 /** Explains how to upgrade an export whose schema predates Pacemaker 2. Undefined for any other file. */
-function getUpgradeHint({ attributes }: Element, file: string, node: string): string | undefined {
+function getUpgradeHint({ attributes }: Element, file: string, node: string): Hint | undefined {
   const schema = attributes['validate-with'] ?? '';
   if (!/^pacemaker-[12]\./.test(schema)) return undefined;
   // Pacemaker 2 no longer knows the schema pacemaker-1.1, which was the development version of 1.2.
   const upgrade =
     'sed "/<cib /s/pacemaker-1\\.1/pacemaker-1.2/" > /run/old.xml && ' +
     'CIB_file=/run/old.xml cibadmin --upgrade --force && cat /run/old.xml';
-  return (
-    `the file uses the old schema ${schema}; to write an upgraded copy, run: ` +
-    `lab ssh ${node} -- ${quoteShellWord(upgrade)} < ${quoteShellWord(file)} > upgraded.xml`
+  return advise(
+    `the file uses the old schema ${schema}; to write an upgraded copy, run: `,
+    labSsh(node, upgrade),
+    verbatim(` < ${quoteShellWord(file)} > upgraded.xml`),
   );
 }
 

@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { RefusedError } from '../../../../model/errors.ts';
 import type { CommandResult } from '../../../../model/host.ts';
 import { isQuery, listLogicalLines, type LogicalLine, normalizeCommand } from './script.ts';
+import { advise, labUp } from '../../../../model/hint.ts';
 
 /*
  * Whatever a script's result lacks is removed from the cluster, so a partial result must never be applied. The exit
@@ -81,10 +82,12 @@ function findUnpushedEdit(calls: readonly LogEntry[]): LogEntry | undefined {
   return calls.slice(lastPush + 1).find(getEditedFile);
 }
 
-const retryHint = 'nothing in the file was applied. Fix it, then run: lab up';
-const isolationHint =
-  'the commands run against a copy of the CIB and cannot contact daemons or modify files; ' +
-  `commands that modify a guest belong under setup.run in lab.yaml\n${retryHint}`;
+const retryHint = advise('nothing in the file was applied. Fix it, then run: ', labUp);
+const isolationHint = advise(
+  'the commands run against a copy of the CIB and cannot contact daemons or modify files; ',
+  'commands that modify a guest belong under setup.run in lab.yaml\n',
+  retryHint,
+);
 
 /** Indents the informative part of a command's output: the start of a usage message, or else the end. */
 function formatEvidence(output: string): string {
@@ -122,7 +125,7 @@ export function validateScriptRun(file: string, script: string, { code, stdout, 
   if (unpushed)
     throw new RefusedError(
       `${locate(unpushed)}: this command edits a file that is never pushed to the cluster`,
-      `end the script with "pcs cluster cib-push ${getEditedFile(unpushed) ?? ''} --config", then run: lab up`,
+      advise(`end the script with "pcs cluster cib-push ${getEditedFile(unpushed) ?? ''} --config", then run: `, labUp),
     );
   return { cib, skipped: [...new Set(skipped)] };
 }

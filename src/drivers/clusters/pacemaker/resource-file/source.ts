@@ -32,6 +32,7 @@ import { renderManagedCibConfig } from './desired-resources.ts';
 import { getResourceFileText } from './scan.ts';
 import { assertVirtualIpsUnused } from './virtual-ips.ts';
 import { runToExit } from '../../../../util/run-or-throw.ts';
+import { advise, labUp, type Hint } from '../../../../model/hint.ts';
 
 /*
  * Every resource file format is first converted to a CIB. Commands run against a scratch CIB that contains only
@@ -184,15 +185,18 @@ function assertNoExternalDevices(lab: Lab, text: string): void {
  * Warns about a cached result that may be partial, because the script carries on after errors. The script is not
  * rerun unasked, since upgrading lab must leave a lab up to date.
  */
-export function describeUnverifiedResult(lab: Lab, { isVerified }: LoadedResourceFile): readonly string[] {
+export function describeUnverifiedResult(lab: Lab, { isVerified }: LoadedResourceFile): readonly Hint[] {
   const text = getResourceFileText(lab);
   const format = detectResourceFileFormat(text);
   if (isVerified || (format !== 'sh' && format !== 'program')) return [];
   const exitsOnError = format === 'sh' || /^(#!.*|set) -\w*e/m.test(text);
   if (exitsOnError && !/\||&&|\bif |set \+/.test(text)) return [];
   return [
-    `${getResourceFileName(lab)} was applied by an older version of lab, which could miss failed commands; ` +
-      'to check it, add a blank line at its end, then run: lab up',
+    advise(
+      `${getResourceFileName(lab)} was applied by an older version of lab, which could miss failed commands; `,
+      'to check it, add a blank line at its end, then run: ',
+      labUp,
+    ),
   ];
 }
 

@@ -17,6 +17,7 @@ import { listRemovedXmlProperties } from './removed-properties.ts';
 import { listDuplicateIds } from './schema-errors.ts';
 import { storageResourceIds, renderFencingCibConfig, renderStorageCibConfig } from './desired-resources.ts';
 import { hasCompleteClusterConfig, getResourceFileText } from './scan.ts';
+import { type Hint, advise, labCommand } from '../../../../model/hint.ts';
 
 /** Returns the name of the `cluster.resources` file. */
 export const getResourceFileName = ({ resources }: Lab): string => assertDefined(resources, 'cluster.resources').name;
@@ -60,7 +61,7 @@ const defaultTimeoutXml = renderXmlElement('configuration', {}, [
   ]),
 ]);
 
-const useVmsHint = 'remove this line, or switch to VMs by running: lab up --hypervisor kvm';
+const useVmsHint = advise('remove this line, or switch to VMs by running: ', labCommand('up', '--hypervisor', 'kvm'));
 
 /** Maps each ID that lab generates to the hint that is shown if the user's file also uses it. */
 function getReservedIds(lab: Lab, agents: readonly FenceAgent[]): ReadonlyMap<string, string> {
@@ -118,7 +119,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
     const isGenerated = generatedProperties.test(name) && propertyElements.has(item);
     if (isUnknownNode(lab, item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
     if (isIncompatibleProperty(lab, name, value)) return undefined;
-    const addError = (message: string, hint?: string) =>
+    const addError = (message: string, hint?: Hint) =>
       diagnostics.push({ place: result === undefined ? locate(item.start) : { file }, message, hint });
     const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.has(attribute));
     if (unknownNode) addError(`unknown node "${unknownNode}": lab.yaml defines no guest with that name`);
