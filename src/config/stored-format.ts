@@ -27,7 +27,7 @@ interface Migration {
 /** The migration at index N converts format N. To change what lab stores, append one. */
 const migrations: readonly Migration[] = [
   {
-    labFile: (text) => normalizeFileModes(renameKeys(removeHostCluster(text))),
+    labFile: (text) => normalizeFileModes(renameScenarios(renameKeys(removeHostCluster(text)))),
     labEntry: markCookbookLab,
     simulatorState: renameCards,
   },
@@ -112,6 +112,30 @@ function renameKeys(stored: string): string {
   let text = stored;
   for (const { parent, oldName, newName } of renamedKeys)
     if (text.includes(oldName)) text = replaceAt(text, [...parent, oldName], 'key', oldName, newName);
+  return text;
+}
+
+/** The scenario names that version 2 accepted besides the current ones. */
+const renamedScenarios = new Map([
+  ['at-first', 'initial-health'],
+  ['describes-itself', 'meta-data'],
+  ['never-ran', 'inactive-resource'],
+  ['killed-unnoticed', 'undetected-crash'],
+  ['removed-by-hand', 'manual-removal'],
+  ['files-gone', 'missing-files'],
+  ['port-taken', 'port-in-use'],
+  ['keeps-crashing', 'repeated-crash'],
+]);
+
+/** A key under `cluster.accept` is `SCENARIO` or `SCENARIO/VIOLATION`. */
+function renameScenarios(stored: string): string {
+  const data = stored.includes('accept') ? tryParse(stored)?.data : undefined;
+  const keys = Object.keys((data as { cluster?: { accept?: object } } | undefined)?.cluster?.accept ?? {});
+  let text = stored;
+  for (const key of keys) {
+    const renamed = key.replace(/^[^/]+/, (name) => renamedScenarios.get(name) ?? name);
+    if (!keys.includes(renamed)) text = replaceAt(text, ['cluster', 'accept', key], 'key', key, renamed);
+  }
   return text;
 }
 

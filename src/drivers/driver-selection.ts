@@ -2,7 +2,6 @@ import { DEFAULT_SHARED_DISKS } from '../config/resolve-lab.ts';
 import type { ConfigError } from '../config/config-errors.ts';
 import { filterConfigToNodes } from '../config/nodes.ts';
 import { findFirstOciKeyPath } from '../config/oci.ts';
-import { getValueAtPath } from '../config/removed-settings.ts';
 import type { DriverNames, LabSpec, LabConfig } from '../config/schema/index.ts';
 import type { UnsupportedSetting } from './hypervisors/hypervisor-driver.ts';
 import {
@@ -175,3 +174,7 @@ export function canRunInContainers({ getFile }: Pick<Lab, 'getFile'>): boolean {
   const spec = { ...applyDriverDefaults(config, 'container'), network, otherNetworks, hostAddresses: [] };
   return validateDriverSupport(spec, config.network).length === 0;
 }
+
+/** Returns the value at a key path in unvalidated lab.yaml data. */
+const getValueAtPath = (data: unknown, path: readonly string[]) =>
+  path.reduce<unknown>((parent, key) => (parent as Readonly<Record<string, unknown>> | null | undefined)?.[key], data);

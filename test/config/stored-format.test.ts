@@ -26,6 +26,15 @@ test('migrating a stored lab.yaml renames the 1.x keys, but no values or comment
   expect(migrateLabFile(stored, 1)).toBe(stored);
 });
 
+test('migrating a stored lab.yaml renames the scenarios in its exemptions', () => {
+  const render = (keys: readonly string[]) =>
+    `cluster: { accept: { ${keys.map((key) => `${key}: never-ran`).join()} } }`;
+
+  expect(migrateLabFile(render(['never-ran', 'files-gone/agent-bug', 'power']))).toBe(
+    render(['inactive-resource', 'missing-files/agent-bug', 'power']),
+  );
+});
+
 test.for(['644.0', '0x284', '+644', '6.44e2', '0o1204'])('a stored lab.yaml keeps the mode %s', (mode) => {
   const render = (text: string) =>
     `setup: { files: [{ from: a, to: /a, mode: &m ${text} }, { from: b, to: /b, mode: *m },\n  ` +
