@@ -1,5 +1,6 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
+import type { LabConfig } from '../../src/config/schema/index.ts';
 import { getFileDestination } from '../../src/config/setup.ts';
 import { migrateLabFile } from '../../src/config/stored-format.ts';
 import { decodeText, file, noticeChange } from '../../src/model/change.ts';
@@ -9,8 +10,7 @@ import { joinWithAnd } from '../../src/util/text.ts';
 import { tryParseLabConfig } from '../../src/drivers/lab-schema.ts';
 
 /** Lists what a lab.yaml installs in the given guests and lab never uninstalls, as lines of the form `GUEST ITEM`. */
-function listInstalledItems(source: string | undefined, guests: readonly string[]): readonly string[] {
-  const config = source === undefined ? undefined : tryParseLabConfig(source);
+function listInstalledItems(config: LabConfig | undefined, guests: readonly string[]): readonly string[] {
   if (!config) return [];
   return guests.flatMap((guest) => {
     const setups = [config.setup, config.guests[guest]?.setup ?? config.setup];
@@ -42,8 +42,8 @@ export const withLeftoversReported = (lab: Lab, copyTask: Task): Task =>
     if (changes.length === 0 && recorded === '') return [];
 
     const copied = lab.guests.flatMap(({ name, setup }) => setup?.files.map(({ to }) => `${name} ${to}`) ?? []);
-    const desired = [...listInstalledItems(lab.source, lab.existing), ...copied];
-    const applied = copy && migrateLabFile(decodeText(copy));
+    const desired = [...listInstalledItems(lab.getFile().config, lab.existing), ...copied];
+    const applied = copy && tryParseLabConfig(migrateLabFile(decodeText(copy)));
     const installed = new Set([...recorded.split('\n'), ...listInstalledItems(applied, lab.existing)]);
     const isInExistingGuest = (line: string) => lab.existing.some((guest) => line.startsWith(`${guest} `));
     const leftovers = [...installed].filter((line) => isInExistingGuest(line) && !desired.includes(line));

@@ -74,9 +74,9 @@ export function createLabResolver(
       hypervisorOverride ?? config.hypervisor ?? discovered.hypervisor,
       discovered.toolstack,
     );
-    // The default image is Debian, which has no cman. Only `lab up` needs a replacement (missing-settings.ts).
+    // Only `lab up` needs a replacement for the default image (missing-settings.ts).
     const hasImageSource = source.has(['image', 'install']) || source.has(['image', 'oci']);
-    if (drivers.cluster.stack === 'cman' && !hasImageSource)
+    if (clusterDrivers[drivers.cluster.stack]?.lacksDefaultImage && !hasImageSource)
       drivers.image = { ...config.image, install: { by: 'none' } };
     // `hostAddresses` is filled in below, once the hosts are resolved.
     const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [], disabledServices, virtualIps };

@@ -91,6 +91,8 @@ export interface ClusterReader {
 export interface ClusterDriver extends ClusterReader {
   /** The lab.yaml keys that only this driver supports, such as `cluster.resources`. */
   readonly configKeys?: readonly string[];
+  /** Set if the default image, which is Debian, does not have this stack. */
+  readonly lacksDefaultImage?: true;
   /** Returns an error for each lab.yaml setting that is incompatible with this stack. */
   rules(spec: LabSpec): readonly ConfigError[];
   /**

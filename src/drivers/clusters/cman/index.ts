@@ -10,6 +10,7 @@ import { buildFstabEdit } from './storage.ts';
 
 /** The cookbook's stack: cman and rgmanager. */
 export const cmanDriver: ClusterDriver = {
+  lacksDefaultImage: true,
   configKeys: ['cluster.configVersion', 'cluster.services', 'dom0Cluster'],
   rules: validateCmanConfig,
 
