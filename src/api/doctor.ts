@@ -1,5 +1,5 @@
 import { selectChaptersById } from '../../recipes/runs/up.ts';
-import { type Cause, formatFixCommand } from '../drivers/checks/check.ts';
+import { type Problem, formatFixCommand } from '../drivers/checks/check.ts';
 import { listDoctorChecks, diagnoseFindings, type DoctorReport } from './diagnosis/run-checks.ts';
 import { doctorFixChapter } from './diagnosis/fix.ts';
 import { scopeLabToHost } from '../config/lab.ts';
@@ -50,7 +50,7 @@ async function buildDoctorReport(context: LabContext): Promise<DoctorReport> {
  * Applies a fix in a normal run, which takes the lock.
  * @returns false if the fix cannot be applied automatically
  */
-async function applyFix(context: LabContext, cause: Cause, layer: string): Promise<boolean> {
+async function applyFix(context: LabContext, cause: Problem, layer: string): Promise<boolean> {
   const { chapters } = cause.fix;
   const repair = doctorFixChapter(
     await listDoctorChecks(scopeLabToHost(context.lab), createDoctorReaders(context)),

@@ -7,7 +7,7 @@ import { toPrintableExcerpt, quoteForMessage } from './message-format.ts';
 import { isSecretName } from '../model/secret-names.ts';
 import { registerOptionSecrets } from '../model/secrets.ts';
 import { describeLookalike, suggestSyntaxFix } from './yaml-slips.ts';
-import { buildYamlTree, type ConfigKeyPath, toPlainData, type YamlProblem, type YamlValue } from './yaml-tree.ts';
+import { buildYamlTree, type ConfigKeyPath, toPlainData, type YamlDiagnostic, type YamlValue } from './yaml-tree.ts';
 
 export type { ConfigKeyPath };
 
@@ -40,7 +40,7 @@ export function parseYamlSource(input: string, file: string) {
   const text = input.replace(/^\uFEFF/, '').replace(/\r(?!\n)/g, '\n');
   const locate = createLocator(text, file);
   const getLine = ({ line = 1 }: SourceLocation) => text.split('\n', line).at(-1) ?? '';
-  const createError = (problems: readonly YamlProblem[], count = problems.length) => {
+  const createError = (problems: readonly YamlDiagnostic[], count = problems.length) => {
     const diagnostics = problems.slice(0, maxDiagnostics).map(({ offset, message, hint }) => ({
       place: locate(offset),
       message: (message.startsWith('duplicate') ? undefined : describeSecretSyntaxError(text, offset)) ?? message,
@@ -55,7 +55,7 @@ export function parseYamlSource(input: string, file: string) {
   const { root, problems } = buildYamlTree(document?.contents ?? null);
   registerFencingSecrets(root);
   const errors = [...(document?.errors ?? []), ...(document?.warnings ?? [])];
-  const describeSyntaxError = ({ code, message, pos: [offset] }: YAMLError): YamlProblem => ({
+  const describeSyntaxError = ({ code, message, pos: [offset] }: YAMLError): YamlDiagnostic => ({
     offset,
     message: `invalid YAML: ${toPrintableExcerpt(message, 300)}`,
     hint: suggestSyntaxFix(code, getLine(locate(offset))),
@@ -104,7 +104,7 @@ function describeSecretSyntaxError(text: string, offset: number): string | undef
 }
 
 /** Yields the parser's tokens, and stops before the nesting is deep enough to overflow the composer's stack. */
-function* parseWithinDepth(text: string, createError: (problems: YamlProblem[]) => Error): Generator<CST.Token> {
+function* parseWithinDepth(text: string, createError: (problems: YamlDiagnostic[]) => Error): Generator<CST.Token> {
   const parser = new Parser();
   for (const lexeme of new Lexer().lex(text)) {
     yield* parser.next(lexeme);

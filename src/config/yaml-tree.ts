@@ -21,7 +21,7 @@ export interface YamlValue {
 }
 
 /** A problem at a character offset in the document. */
-export interface YamlProblem {
+export interface YamlDiagnostic {
   readonly offset: number;
   readonly message: string;
   readonly hint?: Hint;
@@ -37,8 +37,8 @@ const noChildren: YamlValue['children'] = new Map();
  * Builds the tree of a document. Keys are taken as typed.
  * @returns the tree, and the invalid keys and aliases that it omits
  */
-export function buildYamlTree(contents: ParsedNode | null): { root: YamlValue; problems: readonly YamlProblem[] } {
-  const problems: YamlProblem[] = [];
+export function buildYamlTree(contents: ParsedNode | null): { root: YamlValue; problems: readonly YamlDiagnostic[] } {
+  const problems: YamlDiagnostic[] = [];
   /** An anchor has no value while its own content is being read. */
   const anchors = new Map<string, { value?: YamlValue; size?: number }>();
   let totalSize = 0;

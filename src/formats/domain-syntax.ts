@@ -37,7 +37,7 @@ export interface DomainLine {
 }
 
 /** Something that neither xl nor Python accepts. */
-export interface DomainSyntaxProblem {
+export interface DomainSyntaxDiagnostic {
   readonly start: number;
   readonly message: string;
   readonly hint: Hint;
@@ -79,7 +79,7 @@ const characterNames: readonly (readonly [RegExp, string, string])[] = [
   [/[\p{Z}\p{C}]/u, 'invisible character', 'remove it'],
 ];
 
-function describeInvalidCharacter({ text, start }: Pick<DomainToken, 'text' | 'start'>): DomainSyntaxProblem {
+function describeInvalidCharacter({ text, start }: Pick<DomainToken, 'text' | 'start'>): DomainSyntaxDiagnostic {
   const [, name = `character ${text}`, hint = 'remove it, or put the value in quotes'] =
     characterNames.find(([pattern]) => pattern.test(text)) ?? [];
   const codePoint = (text.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0');
@@ -89,7 +89,7 @@ function describeInvalidCharacter({ text, start }: Pick<DomainToken, 'text' | 's
 const closingBrackets = new Map(Object.entries({ '[': ']', '(': ')', '{': '}' }));
 
 /** Checks one token, and updates the stack of open brackets. */
-function checkToken(token: DomainToken, brackets: DomainToken[]): DomainSyntaxProblem | undefined {
+function checkToken(token: DomainToken, brackets: DomainToken[]): DomainSyntaxDiagnostic | undefined {
   const { kind, text, start } = token;
   if (kind === 'invalid') return describeInvalidCharacter(token);
   if (kind === 'openString' || kind === 'openLongString')
@@ -104,7 +104,7 @@ function checkToken(token: DomainToken, brackets: DomainToken[]): DomainSyntaxPr
 /** Splits a file into lines and statements. It carries on after a syntax error, and reports the first. */
 export function splitDomainFile(text: string): {
   readonly lines: readonly DomainLine[];
-  readonly problem?: DomainSyntaxProblem;
+  readonly problem?: DomainSyntaxDiagnostic;
 } {
   // With carriage returns alone as line breaks, the first comment would hide the rest of the file.
   if (!text.includes('\n') && /\r[^\r]/.test(text)) {
@@ -113,7 +113,7 @@ export function splitDomainFile(text: string): {
   }
   const lines: DomainLine[] = [];
   const brackets: DomainToken[] = [];
-  let problem: DomainSyntaxProblem | undefined;
+  let problem: DomainSyntaxDiagnostic | undefined;
   let start = text.startsWith('\uFEFF') ? 1 : 0;
   let statements: DomainToken[][] = [[]];
   let comments: DomainToken[] = [];

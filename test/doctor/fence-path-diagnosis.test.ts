@@ -3,7 +3,7 @@ import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import { parseMulticastGroupNics } from '../../src/drivers/checks/multicast.ts';
 import { type NullRequestResult, diagnoseNullRequest } from '../../src/drivers/fencing/diagnose-request.ts';
 import { fenceVirtdDaemonInfo } from '../../src/drivers/fencing/fence-virtd/index.ts';
-import type { Finding } from '../../src/drivers/checks/check.ts';
+import type { DoctorFinding } from '../../src/drivers/checks/check.ts';
 import { parseCibSeconds } from '../../src/drivers/clusters/pacemaker/fencing/checks.ts';
 import { type Guest, scopeLabToHost } from '../../src/config/lab.ts';
 import { lab } from '../simulator/world.ts';
@@ -137,13 +137,13 @@ test.each(rows)('$title', ({ result, name }) => {
 });
 
 test('the first broken layer is the cause; otherwise health requires a working fence path', () => {
-  const finding = (layer: string, state: Finding['state']): Finding => ({
+  const finding = (layer: string, state: DoctorFinding['state']): DoctorFinding => ({
     layer,
     state,
     observed: '',
     ...(state === 'broken' ? { cause: { name: layer, message: layer, fix: { message: '', command: '' } } } : {}),
   });
-  const diagnose = (...findings: Finding[]) => diagnoseFindings(findings);
+  const diagnose = (...findings: DoctorFinding[]) => diagnoseFindings(findings);
   expect(diagnose(finding('a', 'ok'), finding('b', 'broken'), finding('c', 'broken')).cause?.name).toBe('b');
   expect(diagnose(finding('listener', 'unknown'), finding('path', 'ok'))).toEqual({
     healthy: true,

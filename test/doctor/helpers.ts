@@ -1,5 +1,5 @@
 import { collectDoctorFindings } from '../../src/api/diagnosis/diagnose-run.ts';
-import type { Finding } from '../../src/drivers/checks/check.ts';
+import type { DoctorFinding } from '../../src/drivers/checks/check.ts';
 import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import type { Host, HostPool } from '../../src/model/host.ts';
 import { lab as debianLab, type TestWorld } from '../simulator/world.ts';
@@ -53,11 +53,11 @@ export async function diagnoseWorld(
   return { findings, diagnosis, cause: diagnosis.cause?.name };
 }
 
-export const getLayerState = (findings: readonly Finding[], layer: string) =>
+export const getLayerState = (findings: readonly DoctorFinding[], layer: string) =>
   findings.find((finding) => finding.layer === layer)?.state;
 
 /** Formats findings for an assertion message. */
-export const formatTestFindings = (findings: readonly Finding[]) =>
+export const formatTestFindings = (findings: readonly DoctorFinding[]) =>
   findings.map(({ layer, state, observed }) => `${state} ${layer}: ${observed}`).join('\n');
 
 /** Renders `ip maddr show` output for a dom0 that has joined 225.0.0.12 on `device`. */

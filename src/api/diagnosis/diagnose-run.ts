@@ -1,5 +1,5 @@
 import { scanGuestSshAddresses } from '../../drivers/checks/addresses.ts';
-import { type Finding, formatFixHint } from '../../drivers/checks/check.ts';
+import { type DoctorFinding, formatFixHint } from '../../drivers/checks/check.ts';
 import { describeOomKills, readOomKills } from '../../drivers/checks/memory.ts';
 import {
   listDoctorChecks,
@@ -47,7 +47,7 @@ export function createDoctorReaders({ lab, hosts }: Pick<LabContext, 'lab' | 'ho
 }
 
 /** Runs all doctor checks and probes the path that a fence request takes. */
-export const collectDoctorFindings = (context: Pick<LabContext, 'lab' | 'hosts'>): Promise<readonly Finding[]> =>
+export const collectDoctorFindings = (context: Pick<LabContext, 'lab' | 'hosts'>): Promise<readonly DoctorFinding[]> =>
   runDoctorChecks(scopeLabToHost(context.lab), createDoctorReaders(context), (name) => context.hosts.host(name));
 
 /** Lists the guests in which the kernel is known to have killed a process for lack of memory. */

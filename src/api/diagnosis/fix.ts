@@ -1,14 +1,14 @@
 import { wait } from '../../model/change.ts';
 import type { Chapter, Task } from '../../model/step.ts';
 import { singleStepChapter } from '../../steps/chapter.ts';
-import type { Cause, DoctorCheck } from '../../drivers/checks/check.ts';
+import type { Problem, DoctorCheck } from '../../drivers/checks/check.ts';
 import { advise, verbatim, formatHint } from '../../model/hint.ts';
 
 /** A guest may need this long to boot on a machine without KVM. */
 const timeoutMs = 240_000;
 
 /** Builds a single-step chapter that fixes a cause. Returns undefined if one change is not enough. */
-export function doctorFixChapter(checks: readonly DoctorCheck[], layer: string, cause: Cause): Chapter | undefined {
+export function doctorFixChapter(checks: readonly DoctorCheck[], layer: string, cause: Problem): Chapter | undefined {
   const { change, where, until, message, command } = cause.fix;
   if (!change || where === undefined) return undefined;
   const findCheck = (name: string | undefined) => checks.find((candidate) => candidate.layer === name);

@@ -9,10 +9,10 @@ import type { HostReaders } from '../../model/step.ts';
 import { guestsReachableCheck } from '../../drivers/checks/addresses.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   type DoctorCheck,
   createDoctorCheck,
-  type Finding,
+  type DoctorFinding,
   okResult,
   unknownResult,
 } from '../../drivers/checks/check.ts';
@@ -75,7 +75,7 @@ export async function runDoctorChecks(
   lab: LabOnHost,
   readers: HostReaders,
   host: (name: HostName) => Host,
-): Promise<readonly Finding[]> {
+): Promise<readonly DoctorFinding[]> {
   const run = (checks: readonly DoctorCheck[]) => Promise.all(checks.map((layerCheck) => layerCheck.run(readers)));
   const [path, cluster] = await Promise.all([
     run(listFencingPathChecks(lab)),
@@ -86,7 +86,7 @@ export async function runDoctorChecks(
 }
 
 /** The other checks examine many of the cluster's problems more deeply. */
-function omitRepeatedCause(health: Finding, findings: readonly Finding[]): Finding {
+function omitRepeatedCause(health: DoctorFinding, findings: readonly DoctorFinding[]): DoctorFinding {
   const same = findings.find((other) => other !== health && other.cause && other.cause.name === health.cause?.name);
   return same ? { layer: health.layer, ...unknownResult(`skipped because the ${same.layer} check failed`) } : health;
 }
@@ -98,7 +98,7 @@ function omitRepeatedCause(health: Finding, findings: readonly Finding[]): Findi
 const fenceTestCheck = (
   lab: LabOnHost,
   host: (name: HostName) => Host,
-  pathFindings: readonly Finding[],
+  pathFindings: readonly DoctorFinding[],
 ): DoctorCheck =>
   createDoctorCheck('path', lab, async () => {
     const firstBroken = pathFindings.find(({ state }) => state === 'broken');
@@ -115,7 +115,7 @@ const fenceTestCheck = (
 
 export interface Diagnosis {
   readonly layer?: string;
-  readonly cause?: Cause;
+  readonly cause?: Problem;
   /** Whether no check failed and each guest can fence the next one. */
   readonly healthy: boolean;
   readonly message: string;
@@ -128,12 +128,12 @@ export interface DoctorReport {
   /** A description of where its hosts are. */
   readonly where: string;
   /** One finding per layer, lowest layer first. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DoctorFinding[];
   readonly diagnosis: Diagnosis;
 }
 
 /** Identifies the root cause. Findings are in causal order, so it is in the first broken layer. */
-export function diagnoseFindings(findings: readonly Finding[]): Diagnosis {
+export function diagnoseFindings(findings: readonly DoctorFinding[]): Diagnosis {
   const first = findings.find(({ state, cause }) => state === 'broken' && cause !== undefined);
   if (first?.cause) return { layer: first.layer, cause: first.cause, healthy: false, message: first.cause.message };
   const path = findings.find(({ layer }) => layer === 'path');
@@ -164,5 +164,5 @@ const permanentCauses = new Set([
 ]);
 
 /** Returns the first cause that waiting will not resolve. */
-export const findPermanentCause = (findings: readonly Finding[]): Cause | undefined =>
+export const findPermanentCause = (findings: readonly DoctorFinding[]): Problem | undefined =>
   findings.find(({ cause }) => cause && permanentCauses.has(cause.name))?.cause;

@@ -1,6 +1,6 @@
 import { runDoctor } from '../../api/doctor.ts';
 import type { DoctorReport } from '../../api/diagnosis/run-checks.ts';
-import { type Finding, formatFixCommand } from '../../drivers/checks/check.ts';
+import { type DoctorFinding, formatFixCommand } from '../../drivers/checks/check.ts';
 import type { BasicChange } from '../../model/change.ts';
 import { toPlainText } from '../../util/text.ts';
 import { toChangeRecord } from '../../formats/change-output.ts';
@@ -76,7 +76,11 @@ const stateLabels = {
   unknown: ['unknown', 'yellow'],
 } as const;
 
-function formatFindingLine({ state, layer, observed, proves }: Finding, width: number, paint: TextStyler): string {
+function formatFindingLine(
+  { state, layer, observed, proves }: DoctorFinding,
+  width: number,
+  paint: TextStyler,
+): string {
   const [word, colour] = stateLabels[state];
   const text = toPlainText(observed).replaceAll('\n', ' ') + (proves ? ` ${paint('dim', `(${proves})`)}` : '');
   return wrapToTerminal(`  ${paint(colour, word.padEnd(7))}  ${layer.padEnd(width)}  `, text);

@@ -8,7 +8,7 @@ import type { UnmetRequirement } from '../../steps/task.ts';
 import { chapterIds } from '../../model/ids.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   createDoctorCheck,
   type Fix,
@@ -138,7 +138,7 @@ async function checkAddress(
   lab: LabOnHost,
   guest: Guest,
   { isRunning, bootReport }: GuestProbes,
-): Promise<{ observed: string; cause?: Cause; off?: true }> {
+): Promise<{ observed: string; cause?: Problem; off?: true }> {
   const { name, address } = guest;
   const { host } = readers;
   if (!(await isRunning(readers, guest))) return { observed: `${name} is off`, off: true };
@@ -201,7 +201,7 @@ async function isFileIdle(host: HostReader, path: string): Promise<boolean> {
   return stat !== undefined && now - stat.modified > 60 * load;
 }
 
-const noSshdCause = ({ name }: Guest, report?: BootReport): Cause => ({
+const noSshdCause = ({ name }: Guest, report?: BootReport): Problem => ({
   name: 'guest-without-sshd',
   message: `${name} has booted, but sshd is not responding${report?.message ? `; ${report.message}` : ''}`,
   fix: {
@@ -214,7 +214,7 @@ const noSshdCause = ({ name }: Guest, report?: BootReport): Cause => ({
   },
 });
 
-export const missingGuestAddressCause = ({ name, address }: Guest): Cause => ({
+export const missingGuestAddressCause = ({ name, address }: Guest): Problem => ({
   name: 'guest-without-address',
   message: `${name} is missing its IP address ${address}`,
   fix: {
@@ -227,7 +227,7 @@ export const missingGuestAddressCause = ({ name, address }: Guest): Cause => ({
   },
 });
 
-const addressTakenCause = ({ name, address }: Guest, mac: string): Cause => ({
+const addressTakenCause = ({ name, address }: Guest, mac: string): Problem => ({
   name: 'address-taken',
   message: `${name}'s address ${address} is already in use by ${mac}`,
   fix: {
@@ -236,7 +236,7 @@ const addressTakenCause = ({ name, address }: Guest, mac: string): Cause => ({
   },
 });
 
-const stillBootingCause = ({ name }: Guest): Cause => ({
+const stillBootingCause = ({ name }: Guest): Problem => ({
   name: 'guest-not-booted',
   message: `${name} has not finished booting`,
   fix: createRerunChaptersFix(
@@ -245,7 +245,7 @@ const stillBootingCause = ({ name }: Guest): Cause => ({
   ),
 });
 
-const bootFailedCause = ({ name }: Guest, { message = 'systemd reports no failed units' }: BootReport): Cause => ({
+const bootFailedCause = ({ name }: Guest, { message = 'systemd reports no failed units' }: BootReport): Problem => ({
   name: 'boot-failed',
   message: `${name} failed to boot: ${message}`,
   fix: {
@@ -259,7 +259,7 @@ const bootFailedCause = ({ name }: Guest, { message = 'systemd reports no failed
   },
 });
 
-const loginFailedCause = ({ name }: Guest, error: LabError): Cause =>
+const loginFailedCause = ({ name }: Guest, error: LabError): Problem =>
   error instanceof CommandHungError
     ? {
         name: 'command-hangs',

@@ -14,7 +14,7 @@ import { readHostAddressesInSubnet, readNicAddresses, readOtherBridgeSubnet } fr
 import { chapterIds } from '../../model/ids.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   type Fix,
   okResult,
@@ -41,7 +41,7 @@ export const bridgeCheck = (lab: LabOnHost): DoctorCheck =>
 /**
  * Returns the problem with a network's bridge, if any. Only bridges that lab creates are repaired automatically.
  */
-export async function diagnoseBridge(host: HostReader, lab: LabOnHost, network: Network): Promise<Cause | undefined> {
+export async function diagnoseBridge(host: HostReader, lab: LabOnHost, network: Network): Promise<Problem | undefined> {
   const { bridge, subnet, made } = network;
   const desired = getHostAddressInNetwork(lab, network);
   const [hasBridge, addresses, firewallCause] = await Promise.all([

@@ -21,8 +21,8 @@ export interface Fix {
   readonly chapters?: readonly string[];
 }
 
-/** A reason why fencing does not work. */
-export interface Cause {
+/** Something that is wrong with a lab, and its fix. `lab doctor` reports the first in causal order as the cause. */
+export interface Problem {
   /**
    * A stable identifier that scripts may depend on, so never change it. All are listed in docs/reference/doctor.md.
    */
@@ -32,7 +32,7 @@ export interface Cause {
 }
 
 /** The result of one check. `lab doctor --json` prints it with these keys. */
-export interface Finding {
+export interface DoctorFinding {
   readonly layer: string;
   readonly state: 'ok' | 'broken' | 'unknown';
   /** The evidence. May contain key digests, but never keys. */
@@ -40,17 +40,17 @@ export interface Finding {
   /** The conclusion drawn from the evidence. */
   readonly proves?: string;
   /** The cause of the failure. Set only if the state is `broken`. */
-  readonly cause?: Cause;
+  readonly cause?: Problem;
 }
 
-export type DoctorCheckResult = Omit<Finding, 'layer'>;
+export type DoctorCheckResult = Omit<DoctorFinding, 'layer'>;
 
 /** A read-only check of one layer that fencing depends on. */
 export interface DoctorCheck {
   readonly layer: string;
   /** Set if the check may start a VM. It is then skipped when a stalled wait is diagnosed. */
   readonly isExpensive?: true;
-  readonly run: (readers: HostReaders) => Promise<Finding>;
+  readonly run: (readers: HostReaders) => Promise<DoctorFinding>;
 }
 
 /** Runs `read` and returns its result, or the LabError that it throws. */
@@ -77,7 +77,7 @@ export const createDoctorCheck = (
 });
 
 export const okResult = (observed: string, proves?: string): DoctorCheckResult => ({ state: 'ok', observed, proves });
-export const brokenResult = (observed: string, cause: Cause): DoctorCheckResult => ({
+export const brokenResult = (observed: string, cause: Problem): DoctorCheckResult => ({
   state: 'broken',
   observed,
   cause,
@@ -131,7 +131,7 @@ export function createRerunChaptersFix(message: Hint, ...chapters: readonly stri
 export const formatFixHint = (fix: Fix): Advice => advise(fix.message, ': ', formatFixCommand(fix));
 
 /** Converts a cause to the message and hint of an unmet requirement (steps/task.ts). */
-export const causeToUnmetRequirement = (cause: Cause | undefined): UnmetRequirement | undefined =>
+export const causeToUnmetRequirement = (cause: Problem | undefined): UnmetRequirement | undefined =>
   cause && { message: cause.message, hint: formatFixHint(cause.fix) };
 
 /** Formats a fix's command, prefixed with the host to run it on. */

@@ -7,7 +7,7 @@ import probeFirewallScript from './probe-firewall.pl';
 import {
   readFromAllGuests,
   brokenResult,
-  type Cause,
+  type Problem,
   type Fix,
   okResultIfAllResponded,
   joinNames,
@@ -19,7 +19,7 @@ import {
  * Detects a firewall that isolates the guests from each other. Docker sets the host's FORWARD policy to DROP. With
  * br_netfilter, which Docker and Kubernetes load, this also affects traffic between ports on the same bridge.
  */
-export async function diagnoseGuestIsolation(host: HostReader, bridge: string): Promise<Cause | undefined> {
+export async function diagnoseGuestIsolation(host: HostReader, bridge: string): Promise<Problem | undefined> {
   const [bridgeFilter, { stdout: rules }] = await Promise.all([
     host.readFile('/proc/sys/net/bridge/bridge-nf-call-iptables'),
     host.read(['iptables-save']),
@@ -75,7 +75,7 @@ const allowTrafficFix = (where: HostName, packet: string): Fix => ({
   where,
 });
 
-export function hostFirewallCause({ host, fencing: { port }, network: { bridge, subnet } }: LabOnHost): Cause {
+export function hostFirewallCause({ host, fencing: { port }, network: { bridge, subnet } }: LabOnHost): Problem {
   // If the host's address is on a NIC attached to the bridge, packets arrive through that NIC.
   const source = host.addressOnBridge ? `-i ${bridge}` : `-s ${subnet}`;
   return {
@@ -109,13 +109,13 @@ export async function probeHostFirewall(host: HostReader, lab: LabOnHost): Promi
   return code === 3 ? 'blocked' : 'untested';
 }
 
-export const guestInboundFirewallCause = ({ host, fencing: { port } }: LabOnHost, name: string): Cause => ({
+export const guestInboundFirewallCause = ({ host, fencing: { port } }: LabOnHost, name: string): Problem => ({
   name: 'guest-firewall',
   message: `${name} is blocking the fence daemon's connection from ${host.name} (TCP port ${port})`,
   fix: allowTrafficFix(name, `INPUT -p tcp --dport ${port}`),
 });
 
-export const guestOutboundFirewallCause = ({ fencing: { port } }: Lab, name: string): Cause => ({
+export const guestOutboundFirewallCause = ({ fencing: { port } }: Lab, name: string): Problem => ({
   name: 'guest-firewall-out',
   message: `${name} is blocking outgoing fence requests (UDP port ${port})`,
   fix: allowTrafficFix(name, `OUTPUT -p udp --dport ${port}`),
@@ -156,7 +156,7 @@ export const fencePortInUseCause = (
   guest: string,
   program?: string,
   pid?: string,
-): Cause => ({
+): Problem => ({
   name: 'guest-port-taken',
   message:
     `TCP port ${port} on ${guest} is in use by ${program ?? 'another program'}, ` +

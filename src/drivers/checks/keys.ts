@@ -3,7 +3,7 @@ import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import { chapterIds } from '../../model/ids.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   createDoctorCheck,
   type Fix,
@@ -50,7 +50,7 @@ export const fencingKeysMatchCheck = (lab: LabOnHost, daemon?: { readonly unit: 
     return okResult(observed, 'all keys match');
   });
 
-export const keyMissingOnHostCause = (lab: LabOnHost): Cause => ({
+export const keyMissingOnHostCause = (lab: LabOnHost): Problem => ({
   name: 'key-missing-on-dom0',
   message: `fencing key ${lab.fencing.key} is missing on ${lab.host.name}`,
   fix: createRerunChaptersFix(
@@ -65,13 +65,13 @@ const redistributeKeyFix: Fix = {
   command: labRestart,
 };
 
-export const keyMissingInGuestCause = ({ fencing: { key } }: Lab, { name }: Guest): Cause => ({
+export const keyMissingInGuestCause = ({ fencing: { key } }: Lab, { name }: Guest): Problem => ({
   name: 'key-missing-in-guest',
   message: `fencing key ${key} is missing on ${name}`,
   fix: redistributeKeyFix,
 });
 
-export const keyMismatchCause = ({ host }: LabOnHost, { name }: Guest): Cause => ({
+export const keyMismatchCause = ({ host }: LabOnHost, { name }: Guest): Problem => ({
   name: 'keys-differ',
   message: `${name} and ${host.name} have different fencing keys`,
   fix: redistributeKeyFix,

@@ -7,7 +7,7 @@ import { joinWithAnd } from '../../util/text.ts';
 import {
   brokenResult,
   catchLabError,
-  type Cause,
+  type Problem,
   createDoctorCheck,
   type DoctorCheck,
   joinNames,
@@ -38,7 +38,7 @@ export async function readOomKills(
   };
 }
 
-function createOomCause(guests: readonly string[]): Cause {
+function createOomCause(guests: readonly string[]): Problem {
   const keys = joinWithAnd(guests.map((name) => `guests.${name}.memory`));
   return {
     name: 'out-of-memory',

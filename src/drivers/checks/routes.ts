@@ -1,6 +1,6 @@
 import type { HostReader } from '../../model/host.ts';
 import type { Guest, LabOnHost } from '../../config/lab.ts';
-import { type Cause, createCommandFix, type Fix } from './check.ts';
+import { type Problem, createCommandFix, type Fix } from './check.ts';
 
 /** Finds out why packets from the host to a guest are not routed via the bridge. Returns undefined if they are. */
 export async function diagnoseRouteToGuest(host: HostReader, lab: LabOnHost, guest: Guest) {
@@ -61,7 +61,7 @@ export const noRouteCause = (
   { name }: Guest,
   problem: string,
   fix = bridgeRouteFix(lab, lab.network.subnet),
-): Cause => ({
+): Problem => ({
   name: 'no-route',
   message: `${problem}, so the fence daemon cannot connect back to ${name}`,
   fix,

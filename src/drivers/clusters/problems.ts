@@ -1,4 +1,4 @@
-import { type Cause, type Fix, formatFixCommand } from '../checks/check.ts';
+import { type Problem, type Fix, formatFixCommand } from '../checks/check.ts';
 import { HEALTH_CHECK_PATH } from '../../config/paths.ts';
 import { joinWithAnd } from '../../util/text.ts';
 import type { ClusterView, ServiceNodeHealth } from './view.ts';
@@ -16,10 +16,11 @@ interface ProblemSubject {
 }
 
 /** Something that keeps a cluster from being healthy. It is `pending` if it may go away by itself. */
-export type ClusterError = Cause & ProblemSubject & { readonly severity: 'error' | 'pending' };
+export type ClusterError = Problem & ProblemSubject & { readonly severity: 'error' | 'pending' };
 
 /** Something that the user has asked for, such as a standby, or that the cluster has recovered from. */
-export type ClusterWarning = Omit<Cause, 'fix'> & ProblemSubject & { readonly severity: 'warning'; readonly fix?: Fix };
+export type ClusterWarning = Omit<Problem, 'fix'> &
+  ProblemSubject & { readonly severity: 'warning'; readonly fix?: Fix };
 
 export type ClusterProblem = ClusterError | ClusterWarning;
 

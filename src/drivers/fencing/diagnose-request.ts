@@ -1,5 +1,5 @@
 import { missingGuestAddressCause } from '../checks/addresses.ts';
-import { type Cause, createRerunChaptersFix, type Fix } from '../checks/check.ts';
+import { type Problem, createRerunChaptersFix, type Fix } from '../checks/check.ts';
 import {
   type FenceRequestFate,
   guestInboundFirewallCause,
@@ -38,7 +38,7 @@ export interface FenceDaemonInfo {
   /** Returns the fix that restarts the daemon. */
   restartFix(lab: Lab): Fix;
   /** The cause to report if a request fails and the daemon does not log requests. Default: `noResponseCause`. */
-  readonly causeWithoutLog?: Cause;
+  readonly causeWithoutLog?: Problem;
 }
 
 /**
@@ -60,7 +60,7 @@ export function diagnoseNullRequest(
   daemon: FenceDaemonInfo,
   lab: LabOnHost,
   attempt: NullRequestResult,
-): Cause | undefined {
+): Problem | undefined {
   const { from, at, log } = attempt;
   if (!hasDaemonResponded(attempt)) {
     const cause = findClientCause(daemon, lab, attempt);
@@ -83,7 +83,7 @@ export function diagnoseNullRequest(
 }
 
 /** Looks for a known cause in the output of fence_xvm on the guest. */
-function findClientCause(daemon: FenceDaemonInfo, lab: LabOnHost, attempt: NullRequestResult): Cause | undefined {
+function findClientCause(daemon: FenceDaemonInfo, lab: LabOnHost, attempt: NullRequestResult): Problem | undefined {
   const { from, output, code, log = '', onHost } = attempt;
   // The shell could not run fence_xvm (126, 127), or a signal killed it (128 and above).
   // fence_xvm uses 255 for its own errors.
@@ -119,7 +119,7 @@ function findClientCause(daemon: FenceDaemonInfo, lab: LabOnHost, attempt: NullR
 }
 
 /** Looks for a known cause in the daemon's log. */
-function findLogCause(lab: LabOnHost, from: Guest, log: string): Cause | undefined {
+function findLogCause(lab: LabOnHost, from: Guest, log: string): Problem | undefined {
   const weakHash = /Hash type not strong enough \((\d+) < (\d+)\)/.exec(log);
   // Hash type 0 means that the request is unsigned because the guest has no key.
   if (weakHash?.[1] === '0') return keyMissingInGuestCause(lab, from);
@@ -137,7 +137,11 @@ function findLogCause(lab: LabOnHost, from: Guest, log: string): Cause | undefin
 }
 
 /** Determines why a request never appeared in the daemon's log. */
-function diagnoseUnloggedRequest(daemon: FenceDaemonInfo, lab: LabOnHost, { from, onHost }: NullRequestResult): Cause {
+function diagnoseUnloggedRequest(
+  daemon: FenceDaemonInfo,
+  lab: LabOnHost,
+  { from, onHost }: NullRequestResult,
+): Problem {
   if (onHost === 'waits')
     return {
       name: 'fence_virtd-unresponsive',
@@ -170,16 +174,16 @@ export const reconfigureDaemonFix = createRerunChaptersFix(
   chapterIds.fenceDaemon,
 );
 
-export const requestDeniedCause = (daemon: FenceDaemonInfo, { name }: Guest): Cause => ({
+export const requestDeniedCause = (daemon: FenceDaemonInfo, { name }: Guest): Problem => ({
   name: 'denied-by-groups',
   message: `${daemon.name} denied the request because ${name} is not authorised to fence the target`,
   fix: reconfigureDaemonFix,
 });
 
-const hashMismatchCause = (message: string): Cause => ({ name: 'hash-differs', message, fix: reconfigureDaemonFix });
+const hashMismatchCause = (message: string): Problem => ({ name: 'hash-differs', message, fix: reconfigureDaemonFix });
 
 /** The guest received something other than the response to its request, or nothing, for no known reason. */
-export const noResponseCause: Cause = {
+export const noResponseCause: Problem = {
   name: 'no-answer',
   message: 'fencing failed: the guest did not receive a valid response from the fence daemon',
   fix: { message: 'see what the guest sent and what the host received', command: labCommand('fence-test') },

@@ -1,6 +1,6 @@
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createDoctorCheck,
   type DoctorCheck,
   createCommandFix,
@@ -160,7 +160,7 @@ async function diagnosePowerStatus(
   device: EmulatedDevice,
   lab: Lab,
   { name }: Guest,
-): Promise<Cause | undefined> {
+): Promise<Problem | undefined> {
   const variables = [`FAULTS=${faultsPath(device, lab)}`, `LIBVIRT_DEFAULT_URI=${libvirtUri}`];
   const argv = ['env', ...variables, 'sh', `${scriptDirectory(device, lab)}/power`, name, 'status'] as const;
   const { stdout, stderr } = await runToExit(host, argv, { timeoutMs: 120_000 });

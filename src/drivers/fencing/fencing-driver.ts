@@ -1,4 +1,4 @@
-import type { Cause, DoctorCheck } from '../checks/check.ts';
+import type { Problem, DoctorCheck } from '../checks/check.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, Host, HostName, CommandResult } from '../../model/host.ts';
 import type { HostReaders, Verification } from '../../model/step.ts';
@@ -51,7 +51,7 @@ export interface FenceGuestPair {
 
 export interface FencePathTestResult {
   /** Undefined if fencing works. */
-  readonly cause: Cause | undefined;
+  readonly cause: Problem | undefined;
   readonly transcript: readonly string[];
 }
 
@@ -165,7 +165,7 @@ export function diagnoseFenceDevice(
   result: CommandResult,
   { from, at }: FenceGuestPair,
   fault?: string,
-): Cause | undefined {
+): Problem | undefined {
   const { argv, code, stdout, stderr } = result;
   const [agent] = argv;
   if (fault !== undefined)

@@ -1,6 +1,6 @@
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   type DoctorCheck,
   createDoctorCheck,
@@ -23,7 +23,7 @@ type Tool = Pick<HypervisorDriver, 'argv' | 'readState'>;
 export const guestsRunningCheck = (
   lab: LabOnHost,
   tool: Tool,
-  createCauseFinder?: (host: HostReader) => Promise<(guest: Guest, state: string | undefined) => Cause | undefined>,
+  createCauseFinder?: (host: HostReader) => Promise<(guest: Guest, state: string | undefined) => Problem | undefined>,
 ): DoctorCheck =>
   createDoctorCheck('guests', lab, async ({ host }) => {
     const [findSpecificCause, ...states] = await Promise.all([
@@ -45,13 +45,13 @@ export const guestsRunningCheck = (
 export function findUuidMismatch(
   { name, uuid }: Guest,
   actual: string | undefined,
-  fix: Cause['fix'],
-): Cause | undefined {
+  fix: Problem['fix'],
+): Problem | undefined {
   if (actual === undefined || actual.toLowerCase() === uuid.toLowerCase()) return undefined;
   return { name: 'uuid-differs', message: `domain ${name} has UUID ${actual}, but lab.yaml specifies ${uuid}`, fix };
 }
 
-function findStateCause({ argv }: Tool, guest: Guest, state: string | undefined): Cause | undefined {
+function findStateCause({ argv }: Tool, guest: Guest, state: string | undefined): Problem | undefined {
   const { name, host: where } = guest;
   if (state === undefined) {
     const message = `domain ${name} is not defined on ${where}`;

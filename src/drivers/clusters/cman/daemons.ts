@@ -1,7 +1,7 @@
 import type { LabOnHost } from '../../../config/lab.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createDoctorCheck,
   type DoctorCheck,
   okResultIfAllResponded,
@@ -25,7 +25,7 @@ export async function readDeadCmanDaemon(node: HostReader): Promise<string | und
   return code === 0 ? undefined : /^(groupd|fenced|dlm_controld|gfs_controld) .*/m.exec(stdout)?.[0];
 }
 
-const toDeadDaemonCause = (node: string, report: string): Cause => ({
+const toDeadDaemonCause = (node: string, report: string): Problem => ({
   name: 'cluster-daemon-dead',
   message: `a cluster daemon has died on ${node} (${report}), so the cluster may be unable to fence or recover`,
   fix: { message: 'restart the guests', command: labRestart },

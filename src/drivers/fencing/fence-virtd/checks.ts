@@ -1,4 +1,4 @@
-import { brokenResult, type Cause, type DoctorCheck, createDoctorCheck, okResult } from '../../checks/check.ts';
+import { brokenResult, type Problem, type DoctorCheck, createDoctorCheck, okResult } from '../../checks/check.ts';
 import { keyMissingOnHostCause } from '../../checks/keys.ts';
 import { multicastFencingChecks } from '../../checks/multicast.ts';
 import { type LabOnHost, addressPlaceholder } from '../../../config/lab.ts';
@@ -62,7 +62,7 @@ const causesBySetting = {
 };
 
 /** Returns the first mismatch between fence_virt.conf and lab.yaml, if any. */
-export function findVirtdConfigMismatch(lab: LabOnHost, text: string): Cause | undefined {
+export function findVirtdConfigMismatch(lab: LabOnHost, text: string): Problem | undefined {
   const actual = parseFenceVirtSettings(text);
   const desired = parseFenceVirtSettings(renderFenceVirtConf(lab));
   // uri1, uri2 and so on point to the other hosts. A URI cannot be checked if that host's address is unknown.
@@ -113,13 +113,13 @@ const virtdRunningCheck = (lab: LabOnHost): DoctorCheck =>
     return brokenResult(`${active}; last log lines: ${selinux ?? reasons.join(' / ')}`, cause);
   });
 
-const stoppedCause = (lab: LabOnHost): Cause => ({
+const stoppedCause = (lab: LabOnHost): Problem => ({
   name: 'fence_virtd-stopped',
   message: `fence_virtd is not running on ${lab.host.name}`,
   fix: virtdSystemctlFix(lab, 'start', 'start fence_virtd'),
 });
 
-const selinuxCause = ({ host }: LabOnHost): Cause => ({
+const selinuxCause = ({ host }: LabOnHost): Problem => ({
   name: 'selinux',
   message: 'SELinux is preventing fence_virtd from reading its files',
   fix: {
@@ -130,7 +130,7 @@ const selinuxCause = ({ host }: LabOnHost): Cause => ({
 });
 
 /** Determines why fence_virtd exited despite a correct configuration. */
-function diagnoseExit(lab: LabOnHost, log: string, hasKey: boolean): Cause {
+function diagnoseExit(lab: LabOnHost, log: string, hasKey: boolean): Problem {
   const { unit, conf } = getVirtdUnitInfo(lab);
   if (/Could not read key file/.test(log) || !hasKey) return keyMissingOnHostCause(lab);
   if (/Error parsing|open\/parse configuration/.test(log))
@@ -140,7 +140,7 @@ function diagnoseExit(lab: LabOnHost, log: string, hasKey: boolean): Cause {
     const message = 'fence_virtd exited because libvirt was unavailable; libvirt has since recovered';
     return { name: 'hypervisor-not-found', message, fix: restartVirtdFix(lab) };
   }
-  const exitCause = (reason: string, message: Hint, command: string): Cause => ({
+  const exitCause = (reason: string, message: Hint, command: string): Problem => ({
     name: 'fence_virtd-fails',
     message: `fence_virtd exited${reason}`,
     fix: { message, command, where: lab.host.name },

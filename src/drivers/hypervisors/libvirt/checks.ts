@@ -1,7 +1,7 @@
 import { bridgeCheck } from '../../checks/bridge.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   type DoctorCheck,
   createDoctorCheck,
   createCommandFix,
@@ -64,7 +64,7 @@ const libvirtRespondingCheck = (lab: LabOnHost): DoctorCheck =>
   });
 
 /** Detects an unfinished save or restore, during which guests must not be started or resumed individually. */
-async function detectUnfinishedSnapshot(host: HostReader, lab: LabOnHost): Promise<Cause | undefined> {
+async function detectUnfinishedSnapshot(host: HostReader, lab: LabOnHost): Promise<Problem | undefined> {
   const [saving, restoring] = await Promise.all([readUnfinishedSave(host, lab), readUnfinishedRestore(host, lab)]);
   const fix = { message: 'finish the interrupted snapshot operation', command: labUp };
   if (restoring !== undefined)

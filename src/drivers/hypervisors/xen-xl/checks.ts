@@ -3,7 +3,7 @@ import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import { bridgeCheck } from '../../checks/bridge.ts';
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   type DoctorCheck,
   createDoctorCheck,
@@ -55,7 +55,7 @@ async function createXlCauseFinder(host: HostReader, { guests }: LabOnHost) {
     readXlDomains(host),
     ...guests.map((guest) => readUnitState(host, getXlGuestUnitName(guest))),
   ]);
-  return (guest: Guest, state: string | undefined): Cause | undefined => {
+  return (guest: Guest, state: string | undefined): Problem | undefined => {
     if (state === savedToFileState) return createXendomainsSavedCause(guest);
     if (!isDomainAlive(state)) return undefined;
     const found = domains.find(({ name }) => name === guest.name)?.uuid;
@@ -72,7 +72,7 @@ async function createXlCauseFinder(host: HostReader, { guests }: LabOnHost) {
   };
 }
 
-export const createOutsideUnitCause = ({ name }: Guest): Cause => ({
+export const createOutsideUnitCause = ({ name }: Guest): Problem => ({
   name: 'outside-its-unit',
   message:
     `${name} was started outside its systemd unit, ` +
@@ -80,7 +80,7 @@ export const createOutsideUnitCause = ({ name }: Guest): Cause => ({
   fix: { message: 'restart the guest under its systemd unit', command: labRestart },
 });
 
-export const createXendomainsSavedCause = (guest: Guest): Cause => ({
+export const createXendomainsSavedCause = (guest: Guest): Problem => ({
   name: 'guest-saved',
   message: `${guest.name} was saved by xendomains, and resuming a node with stale state is unsafe`,
   fix: {

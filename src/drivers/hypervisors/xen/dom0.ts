@@ -1,6 +1,6 @@
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   type DoctorCheck,
   formatFixHint,
@@ -34,7 +34,7 @@ const initScript = '/etc/init.d/xen';
 /** systemd generates the unit from the init script at boot, but may time out on a very slow machine. */
 const startServices = [command(['systemctl', 'daemon-reload']), command(['systemctl', 'start', 'xen'])];
 
-async function detectDom0Problem(host: HostReader): Promise<Cause | undefined> {
+async function detectDom0Problem(host: HostReader): Promise<Problem | undefined> {
   const state = await readDom0State(host);
   if (state === 'ready') return undefined;
   if (state === 'without services') {

@@ -1,4 +1,4 @@
-import { type Cause, type DoctorCheck, joinNames, readFromAllGuests } from '../../../checks/check.ts';
+import { type Problem, type DoctorCheck, joinNames, readFromAllGuests } from '../../../checks/check.ts';
 import type { LabOnHost } from '../../../../config/lab.ts';
 import type { HostReader } from '../../../../model/host.ts';
 import { clusterRunningCheck, configInSyncCheck } from '../../checks.ts';
@@ -16,7 +16,7 @@ async function readPeerCount(guest: HostReader): Promise<number | undefined> {
   return new Set([...stdout.matchAll(/nodeid:\s+(\d+):\s+connected$/gm)].map(([, id]) => id)).size;
 }
 
-async function detectPartition(lab: LabOnHost, readers: HostReaders): Promise<Cause | undefined> {
+async function detectPartition(lab: LabOnHost, readers: HostReaders): Promise<Problem | undefined> {
   const { answers } = await readFromAllGuests(lab, readers, readPeerCount);
   const running = answers.flatMap(({ guest, answer }) => (answer === undefined ? [] : { guest, peers: answer }));
   const [isolated] = running.filter(({ peers }) => peers < running.length - 1).sort((a, b) => a.peers - b.peers);
@@ -39,7 +39,7 @@ async function hasHitRestartLimit(guest: HostReader): Promise<boolean> {
   return /^ActiveState=failed$/m.test(stdout) && /^NRestarts=[1-9]/m.test(stdout);
 }
 
-async function detectCrashLoop(lab: LabOnHost, readers: HostReaders): Promise<Cause | undefined> {
+async function detectCrashLoop(lab: LabOnHost, readers: HostReaders): Promise<Problem | undefined> {
   const { answers } = await readFromAllGuests(lab, readers, hasHitRestartLimit);
   const guest = answers.find(({ answer }) => answer)?.guest.name;
   if (guest === undefined) return undefined;
@@ -62,7 +62,7 @@ async function detectCrashLoop(lab: LabOnHost, readers: HostReaders): Promise<Ca
 /** Wraps a check so that a failure reports a more specific cause where one can be found. */
 const refineCheck = (
   { layer, run }: DoctorCheck,
-  findSpecificCause: (readers: HostReaders) => Promise<Cause | undefined>,
+  findSpecificCause: (readers: HostReaders) => Promise<Problem | undefined>,
 ): DoctorCheck => ({
   layer,
   async run(readers) {

@@ -1,6 +1,6 @@
 import {
   brokenResult,
-  type Cause,
+  type Problem,
   createRerunChaptersFix,
   type DoctorCheck,
   createDoctorCheck,
@@ -99,7 +99,7 @@ async function detectConfigDrift(lab: Lab, agents: readonly FenceAgent[], cib: s
   const missing = lines.find((line) => line.startsWith('<primitive')) ?? lines[0];
   if (missing === undefined) return undefined;
   const message = `the cluster's fencing configuration is missing ${missing}`;
-  const toCause = (name: string): Cause => ({ name, message, fix: restoreFencingFix });
+  const toCause = (name: string): Problem => ({ name, message, fix: restoreFencingFix });
   if (missing.startsWith('<primitive')) return toCause('fencing-resource-missing');
   return missing.startsWith('<rsc_location') ? toCause('fencing-on-itself') : toCause('fencing-parameters-differ');
 }
@@ -119,7 +119,7 @@ export const fencingResourcesCheck = (lab: LabOnHost, agents: readonly FenceAgen
     return cause ? brokenResult(observed, cause) : okResult(observed, 'a fence device is configured for each guest');
   });
 
-function findDisabledFencingCause(lab: Lab, { switchedOff }: PacemakerState): Cause | undefined {
+function findDisabledFencingCause(lab: Lab, { switchedOff }: PacemakerState): Problem | undefined {
   const isOff = (property: string) => switchedOff.some(({ name }) => name === property);
   if (isOff('stonith-enabled')) {
     const message = 'fencing is disabled in the cluster (stonith-enabled=false)';
@@ -130,7 +130,7 @@ function findDisabledFencingCause(lab: Lab, { switchedOff }: PacemakerState): Ca
   return { name: 'maintenance-mode', message, fix: setPropertyFix(lab, 'maintenance-mode', 'false') };
 }
 
-function findExternalDeviceCause(lab: Lab, cib: string): Cause | undefined {
+function findExternalDeviceCause(lab: Lab, cib: string): Problem | undefined {
   const [external] = listExternalFenceDevices(lab, parseCibConfiguration(cib));
   return (
     external && {
@@ -141,13 +141,13 @@ function findExternalDeviceCause(lab: Lab, cib: string): Cause | undefined {
   );
 }
 
-async function detectGapCause(cluster: FencingContext): Promise<Cause | undefined> {
+async function detectGapCause(cluster: FencingContext): Promise<Problem | undefined> {
   const gap = await detectFencingGap(cluster);
   return gap && toFencingGapCause(cluster, gap);
 }
 
 /** Adds a name and a fix to the reason why a node cannot be fenced. */
-export function toFencingGapCause(cluster: FencingContext, gap: FencingGap): Cause {
+export function toFencingGapCause(cluster: FencingContext, gap: FencingGap): Problem {
   if ('cause' in gap) return gap.cause;
   if (gap.is === 'missing')
     return { name: 'fencing-resource-missing', message: describeFencingGap(gap), fix: addDeviceFix(cluster, gap.node) };
@@ -160,7 +160,7 @@ export function toFencingGapCause(cluster: FencingContext, gap: FencingGap): Cau
   };
 }
 
-async function detectUnconfiguredFencer(lab: Lab, readers: HostReaders): Promise<Cause | undefined> {
+async function detectUnconfiguredFencer(lab: Lab, readers: HostReaders): Promise<Problem | undefined> {
   const { answers } = await readFromAllGuests(lab, readers, isFencerUnconfigured);
   const affectedGuest = answers.find(({ answer }) => answer)?.guest.name;
   if (affectedGuest === undefined) return undefined;

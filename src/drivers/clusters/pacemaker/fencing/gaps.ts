@@ -1,4 +1,4 @@
-import type { Cause } from '../../../checks/check.ts';
+import type { Problem } from '../../../checks/check.ts';
 import type { HostReader } from '../../../../model/host.ts';
 import type { HostReaders } from '../../../../model/step.ts';
 import type { PacemakerState } from '../crm-mon.ts';
@@ -42,9 +42,9 @@ export type FencingGap = { readonly node: string } &
     // These devices have failed or have not started yet.
     | { readonly is: 'stopped'; readonly ids: readonly string[] }
     // The configuration rules out the device, so there is no point in waiting.
-    | { readonly is: 'forbidden'; readonly cause: Cause }
+    | { readonly is: 'forbidden'; readonly cause: Problem }
     // A user-defined device lists the wrong host, would fence the wrong machine, or is in no usable fencing level.
-    | { readonly is: 'wrong'; readonly cause: Cause }
+    | { readonly is: 'wrong'; readonly cause: Problem }
   );
 
 /**

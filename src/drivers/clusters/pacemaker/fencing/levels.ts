@@ -1,4 +1,4 @@
-import { type Cause, createCommandFix, type Fix } from '../../../checks/check.ts';
+import { type Problem, createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, findElement, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
 import { quoteArgv } from '../../../../model/quote.ts';
 import { listFailuresOf, type PacemakerState } from '../crm-mon.ts';
@@ -37,7 +37,7 @@ export function findUnusableLevels(
   state: PacemakerState,
   node: string,
   ids: readonly string[],
-): Cause | undefined {
+): Problem | undefined {
   const levels = listLevels(configuration, node);
   const working = ids.filter((id) => id in state.fencing || !state.broken.includes(id));
   const unusable = levels.map(({ attributes: { devices = '' } }) =>

@@ -1,4 +1,4 @@
-import { type Cause, createCommandFix, type Fix } from '../../../checks/check.ts';
+import { type Problem, createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
 import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
@@ -40,7 +40,7 @@ interface FenceTarget {
 }
 
 /** Finds the host list entry that should name the node. */
-export function findWrongHostEntry(device: PlacedFenceDevice, { node, state }: FenceTarget): Cause | undefined {
+export function findWrongHostEntry(device: PlacedFenceDevice, { node, state }: FenceTarget): Problem | undefined {
   const entries = listHostEntries(device);
   if (entries.some(({ host }) => host === node)) return undefined;
   const entry = entries.find(
@@ -64,7 +64,10 @@ export function findWrongHostEntry(device: PlacedFenceDevice, { node, state }: F
 }
 
 /** Finds the setting or constraint that prevents all of a node's peers from using a device. */
-export function findBlockingConfig(device: PlacedFenceDevice, { node, peers, state }: FenceTarget): Cause | undefined {
+export function findBlockingConfig(
+  device: PlacedFenceDevice,
+  { node, peers, state }: FenceTarget,
+): Problem | undefined {
   const { id, bannedFrom, locations } = device;
   const [peer = node] = peers;
   const toCause = (name: string, problem: string, fix: Fix) => ({

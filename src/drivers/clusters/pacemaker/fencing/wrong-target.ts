@@ -1,5 +1,5 @@
 import type { Lab } from '../../../../config/lab.ts';
-import type { Cause } from '../../../checks/check.ts';
+import type { Problem } from '../../../checks/check.ts';
 import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
@@ -13,7 +13,7 @@ import type { Element } from '../../../../formats/xml.ts';
  */
 
 /** Creates a cause whose fix sets a device option, or deletes it if no value is given. */
-function createWrongOptionCause(message: string, where: string, id: string, option: string, value?: string): Cause {
+function createWrongOptionCause(message: string, where: string, id: string, option: string, value?: string): Problem {
   const change =
     value === undefined ? ['--delete-parameter', option] : ['--set-parameter', option, '--parameter-value', value];
   const command = quoteArgv(['crm_resource', '--resource', id, ...change]);
@@ -22,7 +22,7 @@ function createWrongOptionCause(message: string, where: string, id: string, opti
 }
 
 /** Checks the domain that a device sends to fence_virtd: an explicit option, or the node's pcmk_host_map entry. */
-function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: string): Cause | undefined {
+function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: string): Problem | undefined {
   const values = new Map(options.toReversed());
   const targetOption = ['port', 'plug', 'domain'].find((name) => values.has(name));
   const entries = (values.get('pcmk_host_map') ?? '').split(/[;\s]+/).map((entry) => entry.split(/[:=]/));
@@ -42,7 +42,12 @@ function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: strin
 }
 
 /** Checks the options that distinguish the target guest's BMC from the other BMCs. */
-function findWrongBmc(lab: Lab, agent: FenceAgent, { id, options }: UserFenceDevice, node: string): Cause | undefined {
+function findWrongBmc(
+  lab: Lab,
+  agent: FenceAgent,
+  { id, options }: UserFenceDevice,
+  node: string,
+): Problem | undefined {
   const optionsByGuest = new Map(lab.guests.map((guest) => [guest.name, agent.options(lab, guest)]));
   // A PDU's host map assigns an outlet to each node.
   const map = new Map(options).get('pcmk_host_map')?.split(/[;\s]+/) ?? [];
@@ -76,7 +81,7 @@ export function findWrongFenceTarget(
   configuration: Element,
   node: string,
   ids: readonly string[],
-): Cause | undefined {
+): Problem | undefined {
   const devices = listSelfAndDescendants(configuration).flatMap((item) =>
     ids.includes(item.attributes.id ?? '') ? (parseFenceDevice(configuration, item) ?? []) : [],
   );
