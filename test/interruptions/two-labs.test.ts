@@ -50,7 +50,7 @@ test(
         expect(message).toContain(text);
       expect(snapshotTree(join(directory, 'dom0'))).toEqual(before);
 
-      const second = createLabFromHint(hint);
+      const second = createLabFromHint(String(hint));
       const allGuests = [...first.guests, ...second.guests];
       const [firstRun, secondRun] = await Promise.all([
         runInProcess(first, directory, { all: allGuests }),

@@ -1,16 +1,16 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import type { Argv } from '../../src/model/host.ts';
+import { quoteArgv } from '../../src/model/quote.ts';
 import { startSandboxDetachedArgv } from '../../src/places/sandbox/host/start.ts';
 import { killSandboxHostCommand } from '../../src/places/sandbox/host/stop.ts';
+import { inUserNamespaceArgv } from '../../src/places/sandbox/namespaces.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { sh } from '../../src/model/sh.ts';
 import imageHelpersScript from '../../src/places/sandbox/image-helpers.sh';
 import { defaultRelease } from './release.ts';
-import { quoteArgv } from '../../src/model/quote.ts';
-import { inUserNamespaceArgv } from '../../src/places/sandbox/namespaces.ts';
 
 /** These units would change settings and devices of the machine that runs the test. */
 const maskedUnits = ['systemd-sysctl', 'systemd-modules-load', 'systemd-udevd', 'systemd-udev-trigger'];
