@@ -150,4 +150,8 @@ export class HostConnectionPool implements HostPool {
     }
     for (const host of hosts) await host.close();
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
 }

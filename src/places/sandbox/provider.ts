@@ -40,46 +40,42 @@ export const sandboxProvider: PlaceProvider = {
   async discover(lab, session, entry) {
     assertSameDirectory(lab, session, entry);
     const login = getMachineLogin(lab);
-    const hosts = new HostConnectionPool({ hosts: createMachineOpeners(login, session) }, session.observe);
-    try {
-      const host = hosts.host(login?.destination ?? 'local');
-      const defaultMachine = login
-        ? await readRemoteMachine(host, hosts.host('local'), login)
-        : getLocalMachine(session.env);
-      const machine = applyDirectoryOverride(defaultMachine, lab.directory);
-      const sandboxHost = getSandboxPaths(lab.name, machine);
-      const readState = async () => {
-        await assertDirectoryTrusted({ session, lab, hosts }, machine);
-        return Promise.all([
-          readSandboxHypervisor(host, sandboxHost),
-          readSandboxHostCount(host, sandboxHost),
-          isSandboxPartlyDeleted(host, sandboxHost),
-        ]);
-      };
-      const [existingHypervisor, count, isRemnant] = await readState().catch(async (error: unknown) => {
-        // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
-        const otherOwnerHint =
-          error instanceof FileReadError ? await findOtherUserSandboxHint(host, sandboxHost) : undefined;
-        throw otherOwnerHint === undefined
-          ? error
-          : new LabError(`cannot access the lab: ${sandboxHost.state} belongs to another user`, otherOwnerHint);
-      });
-      const { lastHypervisor = getDefaultHypervisorName(false) } = session.chosen;
-      // The hypervisor cannot be inferred from a partially deleted lab.
-      if (isRemnant) return { machine, hosts: count, hypervisor: lastHypervisor, unreachableHosts: new Map() };
-      // If a run stopped before copying the images, the sandbox can still use KVM or Xen, but not container layers.
-      const isHypervisorFixed = existingHypervisor !== undefined || (count !== undefined && hasContainerGuests(lab));
-      const hypervisor = existingHypervisor ?? (isHypervisorFixed ? getDefaultHypervisorName(false) : lastHypervisor);
-      return {
-        machine,
-        hosts: resolveHostCount(lab, session, count),
-        hypervisor,
-        isHypervisorFixed,
-        unreachableHosts: new Map(),
-      };
-    } finally {
-      await hosts.close();
-    }
+    await using hosts = new HostConnectionPool({ hosts: createMachineOpeners(login, session) }, session.observe);
+    const host = hosts.host(login?.destination ?? 'local');
+    const defaultMachine = login
+      ? await readRemoteMachine(host, hosts.host('local'), login)
+      : getLocalMachine(session.env);
+    const machine = applyDirectoryOverride(defaultMachine, lab.directory);
+    const sandboxHost = getSandboxPaths(lab.name, machine);
+    const readState = async () => {
+      await assertDirectoryTrusted({ session, lab, hosts }, machine);
+      return Promise.all([
+        readSandboxHypervisor(host, sandboxHost),
+        readSandboxHostCount(host, sandboxHost),
+        isSandboxPartlyDeleted(host, sandboxHost),
+      ]);
+    };
+    const [existingHypervisor, count, isRemnant] = await readState().catch(async (error: unknown) => {
+      // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
+      const otherOwnerHint =
+        error instanceof FileReadError ? await findOtherUserSandboxHint(host, sandboxHost) : undefined;
+      throw otherOwnerHint === undefined
+        ? error
+        : new LabError(`cannot access the lab: ${sandboxHost.state} belongs to another user`, otherOwnerHint);
+    });
+    const { lastHypervisor = getDefaultHypervisorName(false) } = session.chosen;
+    // The hypervisor cannot be inferred from a partially deleted lab.
+    if (isRemnant) return { machine, hosts: count, hypervisor: lastHypervisor, unreachableHosts: new Map() };
+    // If a run stopped before copying the images, the sandbox can still use KVM or Xen, but not container layers.
+    const isHypervisorFixed = existingHypervisor !== undefined || (count !== undefined && hasContainerGuests(lab));
+    const hypervisor = existingHypervisor ?? (isHypervisorFixed ? getDefaultHypervisorName(false) : lastHypervisor);
+    return {
+      machine,
+      hosts: resolveHostCount(lab, session, count),
+      hypervisor,
+      isHypervisorFixed,
+      unreachableHosts: new Map(),
+    };
   },
   open(lab, session, discovery, { destroys = false }) {
     assertSandboxSupportsLab(lab, session, discovery, destroys);

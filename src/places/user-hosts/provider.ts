@@ -8,9 +8,9 @@ import { getSshLogin, parseHostLocation, formatHostLocation } from '../../labs/h
 import { LabError, invalidInput } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
 import { getSudoRerunCommand, type Session } from '../../labs/session.ts';
-import { createLabConnections } from '../lab-connections.ts';
+import { createLabConnections, type PooledConnections } from '../lab-connections.ts';
 import { getLabFilePath } from '../../labs/find-lab.ts';
-import type { LabConnections, PlaceProvider } from '../../labs/place.ts';
+import type { PlaceProvider } from '../../labs/place.ts';
 import { assertNeedsNoSandbox, createExistingHostsPlace } from '../existing-hosts.ts';
 import { listLabsOnUserHosts } from './list.ts';
 import { advise, labCommand } from '../../model/hint.ts';
@@ -21,7 +21,7 @@ const getLocation = ({ at, name }: LabHost) => parseHostLocation(at, name);
 export const userHostsProvider: PlaceProvider = {
   async discover(lab, session) {
     if (getLocation(lab.firstHost).is === 'ssh' && !(await hasDom0Hosts(lab, session))) return undefined;
-    const { hosts } = connect(lab, session);
+    await using hosts = connect(lab, session).hosts;
     const unreachableHosts = new Map<HostName, LabError>();
     const read = async (labHost: LabHost) => {
       const host = hosts.host(labHost.name);
@@ -35,7 +35,7 @@ export const userHostsProvider: PlaceProvider = {
       if (user !== undefined) throw createNotRootError(user, labHost);
       return [{ isDom0: state !== 'no dom0', toolstack }];
     };
-    const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
+    const found = (await Promise.all(lab.hosts.map(read))).flat();
     // Fail now if no host responded, since every later read would fail too.
     const [error] = unreachableHosts.values();
     if (error && found.length === 0) throw error;
@@ -62,7 +62,7 @@ export const userHostsProvider: PlaceProvider = {
   listLabs: listLabsOnUserHosts,
 };
 
-function connect(lab: Lab, session: Session): LabConnections {
+function connect(lab: Lab, session: Session): PooledConnections {
   const hosts = new Map(lab.hosts.map((host) => [host.name, () => openChannel(host, session)]));
   return createLabConnections({ hosts }, lab, session);
 }
@@ -72,14 +72,12 @@ function connect(lab: Lab, session: Session): LabConnections {
  * @throws LabError if none responds
  */
 async function hasDom0Hosts(lab: Lab, session: Session): Promise<boolean> {
-  const { hosts } = connect(lab, session);
+  await using hosts = connect(lab, session).hosts;
   const read = ({ name }: LabHost) => readDom0State(hosts.host(name));
   try {
     return (await Promise.any(lab.hosts.map(read))) !== 'no dom0';
   } catch (error) {
     throw (error as AggregateError).errors[0];
-  } finally {
-    await hosts.close();
   }
 }
 
