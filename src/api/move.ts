@@ -43,8 +43,7 @@ export function moveGuest(
         advise(
           `to recreate ${name} on ${host.name}, remove the guest from lab.yaml and run `,
           labUp,
-          ', ',
-          `then add it back with "host: ${host.name}" and run `,
+          `, then add it back with "host: ${host.name}" and run `,
           labUp,
           ' again',
         ),

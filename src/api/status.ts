@@ -326,8 +326,7 @@ async function readStoppedNodeWarnings({ lab, hosts }: LabContext, guests: reado
   const hint = advise(
     'if the cluster is running on another node, run ',
     labUp,
-    '; ',
-    'otherwise, log in to a guest and run: ',
+    '; otherwise, log in to a guest and run: ',
     verbatim('pcs cluster start --all'),
   );
   return [advise(`a cluster is configured on ${names} but is stopped or not responding; `, hint)];

@@ -286,8 +286,7 @@ export function createManualEditError({ file, backup }: ManuallyEditedFile): Lab
   return new LabError(
     `${file} has been modified since lab last wrote it`,
     advise(
-      'to keep your changes, move them to lab.yaml; ',
-      `to overwrite the file and keep a backup at ${backup}, run: `,
+      `to keep your changes, move them to lab.yaml; to overwrite the file and keep a backup at ${backup}, run: `,
       labCommand('up', '--yes'),
     ),
   );

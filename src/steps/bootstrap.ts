@@ -80,8 +80,7 @@ function createLostRecordError({ guest }: RecordLocation): RefusedError {
     advise(
       'to keep the data and skip the commands, run: ',
       toCommandLine(completeLine),
-      '\n',
-      'to run them again, run: ',
+      '\nto run them again, run: ',
       toCommandLine(beginLine),
     ),
   );

@@ -50,8 +50,7 @@ export function ensureDomainConfigFile(
       throw new UnmanagedObjectError(
         `${name} is already a cluster node, but guests.${name}.cluster is false in lab.yaml`,
         advise(
-          `to take ${name} out of the cluster, recreate the guest: `,
-          'remove it from lab.yaml and run ',
+          `to take ${name} out of the cluster, recreate the guest: remove it from lab.yaml and run `,
           labUp,
           ', then add it back and run ',
           labUp,

@@ -70,8 +70,7 @@ export function ensureSshKeyPair(
       new UnusableFileError(
         `SSH private key ${path} is unusable: ${defect}`,
         advise(
-          'restore the key from a backup; ',
-          'alternatively, to generate a new one, ',
+          'restore the key from a backup; alternatively, to generate a new one, ',
           formatRecreateHint(host, existing, true),
         ),
       );

@@ -59,8 +59,7 @@ export async function diagnoseKvmAccess(machine: HostReader): Promise<KvmAccessP
     const command = `sudo usermod -aG ${group} ${user}`;
     // logind grants access to whoever has the active seat (70-uaccess.rules).
     const advice = advise(
-      'switch back to your desktop session, ',
-      `or join the ${group} group, log in again and restart the sandbox (`,
+      `switch back to your desktop session, or join the ${group} group, log in again and restart the sandbox (`,
       restartCommand,
       ')',
     );

@@ -126,8 +126,7 @@ const formatUnknownOutcomeHint = (location: RecordLocation, id: string) =>
   advise(
     'to run it again, run: ',
     chainCommands(formatAppendCommand(location, `failed ${id}`), labUp),
-    '\n',
-    'to mark it as done, run: ',
+    '\nto mark it as done, run: ',
     chainCommands(formatAppendCommand(location, id), labUp),
   );
 

@@ -252,8 +252,7 @@ const bootFailedCause = ({ name }: Guest, { message = 'systemd reports no failed
     message: advise(
       'if the setup section of lab.yaml broke the guest, start over with ',
       labCommand('destroy'),
-      '; ',
-      "otherwise restart the guests (lab up also checks the host's per-user kernel limits, such as inotify)",
+      "; otherwise restart the guests (lab up also checks the host's per-user kernel limits, such as inotify)",
     ),
     command: labRestart,
   },

@@ -27,8 +27,7 @@ export async function assertDiskBlank(
   const hint = advise(
     'to inspect the disk, run: ',
     labSsh(host.name, 'od', '-A', 'd', '-c', '-N', '4096', device),
-    '; ',
-    `to leave it untouched, set "${optOutSetting}" in lab.yaml`,
+    `; to leave it untouched, set "${optOutSetting}" in lab.yaml`,
   );
   if (type !== undefined) throw new RefusedError(`${device} already contains data of type ${type}`, hint);
   // cmp(1) also exits with 1 if the disk is too small, but prints nothing to stdout in that case.

@@ -43,8 +43,7 @@ export function ensureGfs2Filesystem(
         throw new RefusedError(
           `the cluster cannot mount the GFS2 filesystem on ${device}: its lock table is ${found.table}, not ${table}`,
           advise(
-            'the lock table must start with the cluster name; ',
-            'to relabel the filesystem, run this on one guest: ',
+            'the lock table must start with the cluster name; to relabel the filesystem, run this on one guest: ',
             verbatim(relabel),
           ),
         );
@@ -173,8 +172,7 @@ async function readDeviceBytes(host: HostReader, device: string, from: number, l
     advise(
       'to inspect the disk, run: ',
       labSsh(host.name, 'fdisk', '-l', device),
-      '; ',
-      'to leave it untouched, set storage to "none" in lab.yaml',
+      '; to leave it untouched, set storage to "none" in lab.yaml',
     ),
   );
 }

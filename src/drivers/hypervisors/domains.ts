@@ -137,8 +137,7 @@ function ensureDomainStopped(
   const hint = advise(
     'check the console (',
     labCommand('console', name),
-    '), ',
-    `or force the guest off by running this on ${on}: `,
+    `), or force the guest off by running this on ${on}: `,
     verbatim(powerOff.join(' ')),
   );
   const lastResort = command(powerOff, { notice: `${name} did not shut down in time and was powered off` });

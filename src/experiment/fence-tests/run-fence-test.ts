@@ -121,8 +121,7 @@ async function readManualCluster(lab: Lab, readers: HostReaders): Promise<NodesO
     throw new LabError(
       `this test requires a running cluster, but none was found in ${lab.name}`,
       advise(
-        'start your cluster, for example with pcs cluster start --all; ',
-        'to test only the fence device, run: ',
+        'start your cluster, for example with pcs cluster start --all; to test only the fence device, run: ',
         labCommand('fence-test'),
       ),
     );

@@ -110,7 +110,8 @@ export async function assertDirectoryTrusted(context: DirectoryContext, machine:
       `lab has no record of creating ${found}, which could expose your files to the guests`,
     advise(
       'remove "directory" from lab.yaml, or set it to an empty directory; only if you created these files yourself, ',
-      advise('run: ', labCommand('up', '--adopt', lab.name)),
+      'run: ',
+      labCommand('up', '--adopt', lab.name),
     ),
   );
 }

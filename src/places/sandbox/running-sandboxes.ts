@@ -69,8 +69,7 @@ export function formatSandboxAccessHint(
   const home = dirname(machine.state);
   if (machine.login) return `a lab named ${name} is running on ${on} with a different state directory (${home})`;
   return advise(
-    `a lab named ${name} is running with a different state directory; `,
-    'to use that lab, run: ',
+    `a lab named ${name} is running with a different state directory; to use that lab, run: `,
     verbatim(`export XDG_STATE_HOME=${quoteShellWord(home)}`),
   );
 }

@@ -150,8 +150,7 @@ async function assertSubnetUnused(host: HostReader, lab: LabOnHost, network: Net
     advise(
       `to use another subnet, add "${line}" to lab.yaml (run `,
       otherLabCommand('init'),
-      ' if the file does not exist),\n',
-      'or set network.bridge to an existing bridge on the host',
+      ' if the file does not exist),\nor set network.bridge to an existing bridge on the host',
     ),
   );
 }
@@ -181,8 +180,7 @@ function planBridgeDeletion(
     return [
       noticeChange(
         advise(
-          `keeping ${bridge}, which is in use by ${domains.join(' and ')}; `,
-          'to remove the bridge, run: ',
+          `keeping ${bridge}, which is in use by ${domains.join(' and ')}; to remove the bridge, run: `,
           verbatim(remove.join(' ')),
         ),
       ),

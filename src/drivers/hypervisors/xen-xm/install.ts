@@ -122,8 +122,7 @@ export function ensureInstallerStarted(lab: Lab, install: CommandChange): Task {
           `a Xen domain named ${installerDomainName} already exists and is not part of this lab`,
         installer.disks.includes(image.path)
           ? advise(
-              `that domain is using ${image.path}; once its installation has finished, `,
-              `run this on ${host.name}: `,
+              `that domain is using ${image.path}; once its installation has finished, run this on ${host.name}: `,
               verbatim(`xm shutdown ${installerDomainName}`),
               '\nrerun lab once it is off',
             )
@@ -151,8 +150,7 @@ export function waitForInstaller({ image }: Lab): Task {
     hint: advise(
       'to watch the installer, run this on dom0: ',
       verbatim(`xm console ${installerDomainName}`),
-      '\n',
-      'to make the next lab up start it afresh, run this on dom0: ',
+      '\nto make the next lab up start it afresh, run this on dom0: ',
       verbatim(`xm destroy ${installerDomainName}`),
     ),
   };

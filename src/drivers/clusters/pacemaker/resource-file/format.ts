@@ -47,8 +47,7 @@ const otherCode = new RegExp(`${commandStart}(?:${interpreter}|${pathOrVariable}
 const exportHint = advise(
   'on a node in the original cluster, run: ',
   verbatim('pcs cluster cib > resources.xml'),
-  '\n',
-  '  then set cluster.resources to "resources.xml" in lab.yaml',
+  '\n  then set cluster.resources to "resources.xml" in lab.yaml',
 );
 
 /**
