@@ -50,6 +50,8 @@ test.each([
 ])('no name is exported twice in $scope', ({ inSimulator }) => {
   const files = ['src', 'recipes']
     .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`))
+    // The library exports some types again, with strings in place of their hints.
+    .filter((file) => file !== 'src/index.ts')
     .filter((file) => file.endsWith('.ts') && file.startsWith('src/places/simulator/') === inSimulator);
 
   const duplicates = findDuplicateExports(Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')])));

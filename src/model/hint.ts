@@ -79,7 +79,8 @@ export const joinHints = (hints: readonly Hint[], separator: string): Advice =>
 /** Like `joinHints`, but skips the missing hints. Returns undefined if none is left. */
 export function joinOptionalHints(hints: readonly (Hint | undefined)[], separator: string): Hint | undefined {
   const present = hints.flatMap((hint) => hint ?? []);
-  return present.length > 0 ? joinHints(present, separator) : undefined;
+  if (present.length === 0) return undefined;
+  return present.every((hint) => typeof hint === 'string') ? present.join(separator) : joinHints(present, separator);
 }
 
 /** Leaves out the hints that read like an earlier one. */
@@ -128,9 +129,8 @@ export const indentHint = (hint: Hint, columns: number): Advice =>
 function listSelectionArgs(words: readonly string[], selection: SelectionOptions): readonly string[] {
   const { cookbook, hosts, ...values } = selection;
   const has = (option: string) => words.includes(`--${option}`);
-  // The cookbook's lab is the one on the selected host, and excludes the other options.
+  // The cookbook's lab is the one on the selected host, and has a fixed name and hypervisor.
   const isCookbook = cookbook && !['host', 'name', 'hypervisor'].some(has);
-  if (cookbook && !isCookbook) return [];
   // Only `lab up` accepts `--hosts`.
   const options = { ...values, hosts: words[0] === 'up' ? hosts : undefined };
   const args = Object.entries(options).flatMap(([option, value]) =>

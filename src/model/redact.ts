@@ -40,7 +40,7 @@ export function redactSecrets(text: string): string {
     .join('');
 }
 
-/** Redacts the strings and hints in arrays and plain objects. Those that hold a secret are copied, and never modified. */
+/** Redacts the strings and hints in arrays and plain objects. Any with a secret is copied, not modified. */
 export function redactSecretsInData<T>(data: T): T {
   // Histories repeat the same few strings thousands of times.
   const results = new Map<string, string>();

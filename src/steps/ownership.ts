@@ -49,7 +49,7 @@ export async function planFileAdoption(
   return [setMarkerCommand(path, owner ?? 'nobody', 'before'), setMarkerCommand(path, name)];
 }
 
-/** Lists the names to adopt in a hint. The current run's are repeated, because a run that stops early adopts nothing. */
+/** Lists the names to adopt in a hint. Those of the current run are repeated, since it stops before adopting any. */
 export const listNamesToAdopt = (names: OwningLab['adopt'] = [], name: string): readonly string[] => [...names, name];
 
 /**

@@ -27,9 +27,11 @@ export function escapeControlCharacters(text: string): string {
 /**
  * Converts terminal output to plain text, removing colours and putting each progress bar update on its own line.
  */
-export function toPlainText(output: string): string {
-  return escapeControlCharacters(stripVTControlCharacters(output).replace(/\r+\n?/g, '\n')).trimEnd();
-}
+export const stripTerminalCodes = (output: string): string =>
+  escapeControlCharacters(stripVTControlCharacters(output).replace(/\r+\n?/g, '\n'));
+
+/** Like `stripTerminalCodes`, but also removes trailing whitespace. */
+export const toPlainText = (output: string): string => stripTerminalCodes(output).trimEnd();
 
 /** Indents every non-empty line. */
 export function indentLines(text: string, spaces: number): string {

@@ -46,8 +46,8 @@ test('on aarch64, lab does not advise containers for a lab with disks', async ()
 });
 
 test.each([
-  ['aarch64', 'kvm', 'to use containers instead, run: lab up --host sandbox --hypervisor container\n'],
-  ['aarch64', 'xen', 'to use containers instead, run: lab up --host sandbox --hypervisor container\n'],
+  ['aarch64', 'kvm', 'to use containers instead, run: lab up --hypervisor container --host sandbox\n'],
+  ['aarch64', 'xen', 'to use containers instead, run: lab up --hypervisor container --host sandbox\n'],
   ['riscv64', 'container', 'but guests require x86_64 or aarch64\n  to use another machine'],
 ])(
   'on %s, lab rejects %s before giving other advice and creates nothing',

@@ -5,6 +5,7 @@ import { NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import type { HostPool } from '../../src/model/host.ts';
 import { kvmLab as lab, createRunningKvmLab } from '../simulator/kvm-world.ts';
 import { diagnoseWorld, type HostStubs, formatTestFindings } from './helpers.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 const dropIn = '/etc/systemd/system/fence_virtd.service.d';
 const timedOut = 'Waiting for connection from XVM host daemon.\nTimed out waiting for response\nOperation failed\n';
@@ -268,16 +269,16 @@ test('an unreachable dom0 skips the remaining checks without throwing', async ()
       hosts: { host: () => host, warm: () => {} } as unknown as HostPool,
     });
     expect(new Set(findings.slice(1).map(({ state }) => state))).toEqual(new Set(['unknown']));
-    return diagnoseFindings(findings).cause;
+    return formatHints(diagnoseFindings(findings).cause);
   };
   const refused = new UnreachableError(
     'dom0',
     'ssh: connect to host ayanami port 22: Connection refused',
-    'try: ssh root@ayanami true',
+    'to test the connection, run: ssh root@ayanami true',
   );
   expect(await diagnoseError(refused)).toMatchObject({
     name: 'host-unreachable',
-    fix: { command: 'ssh root@ayanami true' },
+    fix: { message: refused.hint },
   });
   expect(await diagnoseError(new NotReadyError('sandbox.boot'))).toMatchObject({
     name: 'host-unreachable',

@@ -9,6 +9,7 @@ import { fenceTestChapter } from '../../recipes/cman/8-fence-test.ts';
 import type { Step, Verification } from '../../src/model/step.ts';
 import { waitForCmanMembers } from '../../src/drivers/clusters/cman/cman-tool.ts';
 import { diagnoseWorld, stubHostResponses, formatTestFindings } from './helpers.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 const lab = getCookbookLab();
 
@@ -92,7 +93,7 @@ test('lab fence-test detects dom0’s firewall, which lab doctor cannot without 
     (node): node is Step<Verification> => node.on === 'molly',
   );
   const evidence = await verification?.run((name) => hosts.host(name), getWorldReaders(world.hosts, 'molly'));
-  expect(evidence && (await addRootCauseToEvidence({ lab, hosts }, evidence))).toMatchObject({
+  expect(formatHints(evidence && (await addRootCauseToEvidence({ lab, hosts }, evidence)))).toMatchObject({
     passed: false,
     layer: 'host-firewall',
     // xend leaves dom0's address on eth0, so a rule for the bridge would not match.

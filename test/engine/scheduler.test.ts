@@ -22,6 +22,7 @@ import {
   getStepVerdicts,
 } from './harness.ts';
 import { useVirtualClock } from './virtual-clock.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 test('a run reports its outline, each step with its duration, and then a summary', async () => {
   const clock = useVirtualClock();
@@ -281,7 +282,7 @@ describe('a destructive change', () => {
 
     await executeRun({ ...options, yes });
 
-    expect(steps[1]).toMatchObject(failure ? { failure } : { verdict: 'change' });
+    expect(formatHints(steps[1])).toMatchObject(failure ? { failure } : { verdict: 'change' });
     expect(writes).toEqual(yes ? ['done'] : []);
   });
 
@@ -295,7 +296,9 @@ describe('a destructive change', () => {
 
     await executeRun({ ...options, yes: false });
 
-    expect(steps[0]).toMatchObject({ failure: { hint: 'to approve the change, rerun the command with --yes' } });
+    expect(formatHints(steps[0])).toMatchObject({
+      failure: { hint: 'to approve the change, rerun the command with --yes' },
+    });
   });
 });
 
@@ -318,7 +321,7 @@ describe('a manually edited file', () => {
 
     expect(getStepVerdicts(steps)).toEqual({ other: 'pending', risky: 'failed' });
     expect(steps[0]?.failure?.message).toBe('molly:hosts has been modified since lab last wrote it');
-    expect(steps[0]?.failure?.hint).toContain('keep a backup at hosts.1');
+    expect(formatHints(steps[0]?.failure?.hint)).toContain('keep a backup at hosts.1');
     expect(writes).toEqual([]);
   });
 
@@ -374,7 +377,7 @@ describe('a failure report', () => {
     const bug = await getReportedFailure(Object.assign(new TypeError('bug'), { stack: stack.join('\n') }));
 
     expect(bug).toEqual({ name: 'TypeError', message: 'bug', detail: ['at a', 'at b', 'at c', 'at d', 'at e'] });
-    expect(await getReportedFailure(new LabError('full', 'make room'))).toEqual({
+    expect(formatHints(await getReportedFailure(new LabError('full', 'make room')))).toEqual({
       name: 'LabError',
       message: 'full',
       hint: 'make room',

@@ -37,10 +37,14 @@ describe('a command', () => {
     expect(formatHint(labRestart, { selection: { name: 'b' } })).toBe('lab down --name b && lab up --name b');
   });
 
-  test.each(['--host', '--name', '--hypervisor'])('with %s is not about the cookbook’s lab', (option) => {
+  test.each([
+    ['--host', ''],
+    ['--name', ' --host ssh://dom0'],
+    ['--hypervisor', ' --host ssh://dom0'],
+  ])('with %s is not about the cookbook’s lab', (option, host) => {
     const cookbook = { selection: { cookbook: true, host: 'ssh://dom0' } };
 
-    expect(formatHint(labCommand('up', option, 'x'), cookbook)).toBe(`lab up ${option} x`);
+    expect(formatHint(labCommand('up', option, 'x'), cookbook)).toBe(`lab up ${option} x${host}`);
   });
 
   test('is never looked for in text, which may be a program’s output', () => {

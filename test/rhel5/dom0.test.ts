@@ -11,6 +11,7 @@ import { createTempDirectory } from '../cli/process.ts';
 import { createRedHatWorld, createRunningRedHatLab, installBaseImage } from '../simulator/red-hat/world.ts';
 import { getWorldReaders } from '../simulator/world.ts';
 import { createProject, minimalConfig } from './simulated-dom0.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 test('a dom0 as installed has 128 MiB free, and xend shrinks it for a new domain', async () => {
   const world = await createRedHatWorld();
@@ -83,7 +84,7 @@ test('the notices about setup suggest init scripts, not systemctl', async () => 
 
   const changes = step && 'plan' in step ? await step.plan(getWorldReaders(world.hosts, 'molly')) : [];
 
-  expect(changes.flatMap((change) => (change.is === 'wait' ? change.notice : []))).toEqual([
+  expect(formatHints(changes.flatMap((change) => (change.is === 'wait' ? change.notice : [])))).toEqual([
     expect.stringContaining('{command: service SERVICE condrestart,'),
     expect.stringContaining('chkconfig SERVICE on && service SERVICE start'),
   ]);

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { HostReader } from '../../src/model/host.ts';
 import { diagnoseKvmAccess } from '../../src/steps/kvm-access.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());
@@ -34,7 +35,7 @@ test.each([
     expect.stringContaining('nested'),
   ],
 ])('lab suggests how to speed up guests if %s', async (_, local, hint) => {
-  expect(await diagnoseKvmAccess(local)).toMatchObject({ hint });
+  expect(formatHints(await diagnoseKvmAccess(local))).toMatchObject({ hint });
 });
 
 test('there is no KVM hint if the user can open KVM or has disabled it', async () => {

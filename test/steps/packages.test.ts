@@ -4,6 +4,7 @@ import type { CommandChange } from '../../src/model/change.ts';
 import type { HostReader } from '../../src/model/host.ts';
 import type { PackageSpec } from '../../src/steps/package-names.ts';
 import { isStockPackageFile, buildPackageInstallHint, planPackageInstall } from '../../src/steps/packages.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 const [, virtd = ''] = fenceVirtdDriver.packages;
 
@@ -82,7 +83,7 @@ test('apt never removes a package from a host, and the conflicting package is re
     '  manager\n' +
     'The following NEW packages will be installed:\n' +
     '  mmdebstrap\n';
-  expect(install.explain?.({ argv: install.argv, code: 100, stdout, stderr: '' })).toBe(
+  expect(formatHints(install.explain?.({ argv: install.argv, code: 100, stdout, stderr: '' }))).toBe(
     'installing the required packages would remove their-bootstrap manager; ' +
       'to proceed anyway, run on the host: apt-get update && apt-get install mmdebstrap',
   );
@@ -103,7 +104,7 @@ test('dnf on Enterprise Linux: the hint explains where to find additional packag
   const host = createFakeHost(release, 'no package provides mmdebstrap\n');
   const install = (await planPackageInstall(host, ['mmdebstrap'])).at(-1) as CommandChange;
   const stderr = 'Error: Unable to find a match: mmdebstrap\n';
-  expect(install.explain?.({ argv: install.argv, code: 1, stdout: '', stderr })).toContain(
+  expect(formatHints(install.explain?.({ argv: install.argv, code: 1, stdout: '', stderr }))).toContain(
     'dnf install https://dl.fedoraproject.org/pub/epel/epel-release-latest-9.noarch.rpm && dnf install mmdebstrap',
   );
   // The manual install instructions include the same hint.

@@ -1,7 +1,7 @@
 import type { EngineEvent, StepInfo, StepEvent } from '../../model/event.ts';
 import { groupStepFailures, type FailureGroup } from '../../model/failures.ts';
 import { wrapMessage } from '../layout.ts';
-import { pluralize, formatElapsed, indentLines, toPlainText } from '../../util/text.ts';
+import { stripTerminalCodes, pluralize, formatElapsed, indentLines, toPlainText } from '../../util/text.ts';
 import { formatChapterHeading, type RunOutlineEvent, type TextStyler, formatStepTitle } from './format.ts';
 import { Advice, advise, indentHint, mapHintText, type Hint, joinHints } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
@@ -84,7 +84,9 @@ export function buildRunSummary(history: RunTracker, resume: Advice, paint: Text
   // Several guests may produce the same message.
   const messages = new Set(
     changes.flatMap((change) =>
-      'notice' in change && change.notice ? wrapMessage(mapHintText(change.notice, toPlainText), process.stdout) : [],
+      'notice' in change && change.notice
+        ? wrapMessage(mapHintText(change.notice, stripTerminalCodes), process.stdout)
+        : [],
     ),
   );
   if (succeeded || history.outline.dryRun)
@@ -114,7 +116,7 @@ function formatFailure({ steps: [step, ...others], failure, isConflictList }: Fa
       indentLines(toPlainText(failure.message), 2),
       ...(failure.detail ?? []).map((line) => paint('dim', indentLines(toPlainText(line), 4))),
       ...(failure.hint
-        ? [advise(`  ${paint('yellow', 'Hint:')} `, indentHint(mapHintText(failure.hint, toPlainText), 8))]
+        ? [advise(`  ${paint('yellow', 'Hint:')} `, indentHint(mapHintText(failure.hint, stripTerminalCodes), 8))]
         : []),
       ...(others.length > 0 && !isConflictList
         ? [`  ${pluralize(others.length, 'more step')} failed for the same reason`]

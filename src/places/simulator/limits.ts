@@ -1,6 +1,7 @@
 import type { Lab } from '../../config/lab.ts';
 import { invalidInput } from '../../model/errors.ts';
 import { joinWithAnd } from '../../util/text.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 
 /**
  * Refuses a lab that would fail halfway, because it needs daemons or scripts that the simulator cannot run.
@@ -17,6 +18,9 @@ export function assertSimulatorCanBuild({ fencing, cluster, mounts }: Lab): void
   throw invalidInput(
     'lab.yaml',
     `a simulated host does not support ${joinWithAnd(unsupported)}`,
-    'preview the lab with --dry-run or, to create it with real guests, run: lab up --host sandbox',
+    advise(
+      'preview the lab with --dry-run or, to create it with real guests, run: ',
+      labCommand('up', '--host', 'sandbox'),
+    ),
   );
 }

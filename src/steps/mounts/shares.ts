@@ -4,8 +4,9 @@ import type { Mount } from '../../config/lab.ts';
 
 /*
  * Local containers access shared directories directly. Each directory is mounted on the sandbox host
- * (places/sandbox/host/shares.ts) and from there into each container (container/mounts.ts). These mounts appear neither in
- * the machine's namespace nor in a container's stored files, so `lab destroy` and snapshots cannot touch them.
+ * (places/sandbox/host/shares.ts) and from there into each container (container/mounts.ts). These mounts appear
+ * neither in the machine's namespace nor in a container's stored files, so `lab destroy` and snapshots cannot touch
+ * them.
  */
 
 /** The directory on a sandbox host that holds one mount per share. */

@@ -5,6 +5,7 @@ import type { Lab } from '../../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../../src/config/nodes.ts';
 import type { HostReader } from '../../../src/model/host.ts';
 import type { HostReaders } from '../../../src/model/step.ts';
+import { formatHints } from '../../../src/model/hint.ts';
 
 /** Creates one guest per letter. */
 const createGuests = (letters: string) => letters.split('').map((name) => ({ name }));
@@ -43,7 +44,7 @@ describe('guests leaving a running cluster', () => {
   });
 
   test('are listed with a suggested fix', async () => {
-    expect(await checkRemoval('AB', 'CD')).toEqual({
+    expect(formatHints(await checkRemoval('AB', 'CD'))).toEqual({
       message: 'cannot remove C, D from a running 4-node cluster: the remaining 2 would lose quorum',
       hint: 'remove fewer guests at a time, or apply the change offline by running: lab down && lab up',
     });

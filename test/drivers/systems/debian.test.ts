@@ -4,6 +4,7 @@ import { parseLab } from '../../../src/labs/parse-lab.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import type { CommandChange } from '../../../src/model/change.ts';
 import { planDebianBootstrap } from '../../../src/steps/images/debian-image.ts';
+import { formatHints } from '../../../src/model/hint.ts';
 
 test('a Debian guest’s address is bound to its NIC by MAC address', () => {
   const lab = parseLab('guests: {molly: {address: 192.168.77.20}}', 'lab.yaml');
@@ -109,7 +110,7 @@ test.each([
   ['the clock is slow', 'E: Release file for http://mirror/InRelease is not valid yet (invalid for 9d).\n', 'clock'],
 ])('suggests a lab.yaml setting if image installation fails because %s', (_, stderr, expectedText) => {
   const { argv, explain } = getInstallCommand('setup: {packages: [postgres]}');
-  expect(explain?.({ argv, code: 25, stdout: '', stderr })).toContain(expectedText);
+  expect(formatHints(explain?.({ argv, code: 25, stdout: '', stderr }))).toContain(expectedText);
 });
 
 test('with an HTTPS mirror, guests trust the local machine’s certificates so that apt works', () => {

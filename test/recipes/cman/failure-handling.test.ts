@@ -23,6 +23,7 @@ import { fenceTestChapter } from '../../../recipes/cman/8-fence-test.ts';
 import { buildRecipeChapters } from '../../../recipes/index.ts';
 import { destroyChapter } from '../../../recipes/runs/destroy.ts';
 import { runTestChapters } from '../../simulator/run-chapters.ts';
+import { formatHints } from '../../../src/model/hint.ts';
 
 /* The recipes must report each typical cman failure with its cause and a suggested fix. */
 
@@ -74,22 +75,22 @@ test.each([
   const world = await createWorldWithConf(release, text);
   const [failure] = await collectFailures(world, startCmanStep('molly'));
   expect(failure?.message).toContain('command failed on molly with exit code 1: service cman start');
-  expect(failure?.hint).toMatch(/^failed at: /);
-  expect(failure?.hint).toMatch(hint);
+  expect(formatHints(failure?.hint)).toMatch(/^failed at: /);
+  expect(formatHints(failure?.hint)).toMatch(hint);
 });
 
 test('reports an invalid configuration', async () => {
   const world = await createWorldWithConf('rhel6', renderGuestClusterConf().replace('<totem', '<tottem'));
   writeFileSync(world.at('molly', 'etc/sysconfig/cman'), 'CONFIG_VALIDATION="FAIL"\n');
   const [failure] = await collectFailures(world, startCmanStep('molly'));
-  expect(failure?.hint).toMatch(/Starting cman.*fails to validate/s);
+  expect(formatHints(failure?.hint)).toMatch(/Starting cman.*fails to validate/s);
 });
 
 test('cman does not start while NetworkManager is running', async () => {
   const world = await createWorldWithConf('rhel6', renderGuestClusterConf());
   await world.sh('molly', 'chkconfig NetworkManager on');
   const [failure] = await collectFailures(world, startCmanStep('molly'));
-  expect(failure?.hint).toMatch(/Checking Network Manager/);
+  expect(formatHints(failure?.hint)).toMatch(/Checking Network Manager/);
 });
 
 test('neither a stale lock nor an interrupted start counts as running', async () => {
@@ -158,7 +159,7 @@ test('an unmanaged cluster on dom0 is left alone', async () => {
   const [configuration] = fenceDaemonChapter([], scopeLabToHost(getCookbookLab())).steps;
   const [failure] = configuration ? await collectFailures(world, configuration) : [];
   expect(failure?.message).toContain('/etc/cluster/cluster.conf already exists and was not created by lab');
-  expect(failure?.hint).toContain('set dom0Cluster to "none"');
+  expect(formatHints(failure?.hint)).toContain('set dom0Cluster to "none"');
 });
 
 test('does not stop another cluster’s fence_xvmd on dom0', async () => {

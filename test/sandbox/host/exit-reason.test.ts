@@ -3,6 +3,7 @@ import type { HostReader } from '../../../src/model/host.ts';
 import { readSandboxExitReason } from '../../../src/places/sandbox/host/exit-reason.ts';
 import { isUserKilledAtLogout } from '../../../src/places/sandbox/host/logout.ts';
 import { getSandboxPaths } from '../../../src/places/sandbox/host/paths.ts';
+import { formatHints } from '../../../src/model/hint.ts';
 
 const sandbox = getSandboxPaths('ended');
 
@@ -25,9 +26,11 @@ test.each([
   ['running today', /all its processes were killed/],
 ])('a sandbox host with exit reason "%s" counts as exited', async (exitReason, expectedMessage) => {
   expect(
-    await readSandboxExitReason(
-      createFakeMachine({ [sandbox.exitReason]: `${exitReason}\n`, [sandbox.pid]: '7\n' }),
-      sandbox,
+    formatHints(
+      await readSandboxExitReason(
+        createFakeMachine({ [sandbox.exitReason]: `${exitReason}\n`, [sandbox.pid]: '7\n' }),
+        sandbox,
+      ),
     ),
   ).toMatch(expectedMessage);
 });

@@ -130,7 +130,7 @@ test('lab destroy suggests the same fixes as lab up, except running as root, who
     remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as CommandResult) ?? 'none';
 
   expect(await check(host)).toContain(String(hint).replace(/^/gm, '    '));
-  expect(hint).not.toContain('as root');
+  expect(String(hint)).not.toContain('as root');
 });
 
 test('concurrent runs use different directories for their preflight sandboxes', async () => {

@@ -12,7 +12,8 @@ export class NotAllowedError extends Error {
 
   constructor(code: number, problem: string) {
     super(
-      `${problem}\nthe simulator rejects anything outside its RHEL 5 allow list (src/places/simulator/red-hat/allow-list.ts)`,
+      `${problem}\nthe simulator rejects anything outside its RHEL 5 allow list ` +
+        '(src/places/simulator/red-hat/allow-list.ts)',
     );
     this.result = fail(code, this.message);
   }

@@ -14,6 +14,7 @@ import { assertReadOnlyCommand } from '../../../../src/hosts/read-only.ts';
 import { describeChange } from '../../../../src/model/change.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
+import { formatHints } from '../../../../src/model/hint.ts';
 
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => {
@@ -83,7 +84,7 @@ test.each([
 ])('up and status suggest a restart if the user has access but the sandbox %s', async (_, options) => {
   const readers = stubSandbox({ xml: emulatedXml, ...options });
 
-  expect(await plan(readers)).toMatchObject([{ is: 'wait', notice: expect.stringContaining(restart) }]);
+  expect(formatHints(await plan(readers))).toMatchObject([{ is: 'wait', notice: expect.stringContaining(restart) }]);
   expect(await readEmulationReason(readers, lab)).toContain(`to use KVM, run: ${restart}`);
 });
 
@@ -92,7 +93,7 @@ test.each([
   [{}, 'to try KVM again, run: lab down && lab up'],
   [{ xml: kvmXml.replace('kvm', 'qemu') }, 'the domain XML of molly requests emulation'],
 ])('status explains emulation (%#)', async (options, reason) => {
-  expect(await readEmulationReason(stubSandbox({ xml: emulatedXml, ...options }), lab)).toContain(reason);
+  expect(formatHints(await readEmulationReason(stubSandbox({ xml: emulatedXml, ...options }), lab))).toContain(reason);
 });
 
 test.each([
@@ -102,7 +103,7 @@ test.each([
 ])('doctor reports lost access if the guest is %s (group joined since: %s)', async (state, userHasAccess, command) => {
   const { cause } = await kvmUsableCheck(lab).run(stubSandbox({ state, userHasAccess, libvirtHasAccess: false }));
 
-  expect(cause).toMatchObject({ name: 'kvm-access-lost', fix: { command } });
+  expect(formatHints(cause)).toMatchObject({ name: 'kvm-access-lost', fix: { command } });
 });
 
 test('after access is lost, a stopped guest is emulated and a paused one is left alone', async () => {
