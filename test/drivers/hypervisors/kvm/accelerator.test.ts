@@ -85,7 +85,7 @@ test.each([
   const readers = stubSandbox({ xml: emulatedXml, ...options });
 
   expect(formatHints(await plan(readers))).toMatchObject([{ is: 'wait', notice: expect.stringContaining(restart) }]);
-  expect(await readEmulationReason(readers, lab)).toContain(`to use KVM, run: ${restart}`);
+  expect(String(await readEmulationReason(readers, lab))).toContain(`to use KVM, run: ${restart}`);
 });
 
 test.each([
