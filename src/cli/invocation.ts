@@ -27,27 +27,29 @@ export const formatJsonLine = (data: unknown, replacer?: (key: string, value: un
   `${JSON.stringify(formatHints(data, { selection }), replacer)}\n`;
 
 /** The path that the user invoked, which may be a symlink. */
-const entryScript = process.argv[1] ?? '';
+const getEntryScript = () => process.argv[1] ?? '';
 
 /** The argv prefix that starts lab: the Node executable and the entry script. */
-export const labProgramArgv = [process.execPath, entryScript] as const;
+export const labProgramArgv = [process.execPath, getEntryScript()] as const;
 
 /** Returns how lab was invoked: `lab`, `./lab`, `../lab/lab`, `npx lab` or `node dist/lab.js`. */
 function formatProgram(): string {
   const { PATH = '' } = process.env;
+  const entryScript = getEntryScript();
   if (entryScript.includes('/node_modules/.bin/')) return 'npx lab';
-  const candidates = PATH.split(':').map((directory) => resolve(directory, 'lab'));
-  const fromPath = candidates.find(existsSync);
-  if (entryScript === fromPath || !['lab', 'lab.js'].includes(basename(entryScript))) return 'lab';
+  if (entryScript === '') return 'lab';
+  const name = basename(entryScript);
+  const candidates = PATH.split(':').map((directory) => resolve(directory, name));
+  if (entryScript === candidates.find(existsSync)) return quoteArgv([name]);
   const relativePath = relative('', entryScript);
   const path = relativePath.length > entryScript.length ? entryScript : relativePath;
   // The `lab` launcher is executed directly, whereas lab.js is passed to `node`.
-  const isProgram = basename(entryScript) === 'lab' && process.argv0 === 'node';
+  const isProgram = !name.endsWith('.js') && process.argv0 === 'node';
   return quoteArgv(isProgram ? [path.includes('/') ? path : `./${path}`] : [process.argv0, path]);
 }
 
 /** Whether the user ran `sudo lab`. In a shell opened by sudo(8), SUDO_COMMAND holds the shell instead. */
-const isUnderSudo = () => process.env.SUDO_COMMAND?.includes(basename(entryScript)) ?? false;
+const isUnderSudo = () => process.env.SUDO_COMMAND?.includes(basename(getEntryScript())) ?? false;
 
 /** Environment variables that lab and its downloads need. sudo(8) drops them unless they are passed explicitly. */
 const preservedEnvPattern = /^(XDG_(STATE|CACHE)_HOME|LAB_\w+|\w+_proxy)$/i;

@@ -73,8 +73,9 @@ const getParts = (hint: Hint): readonly Part[] =>
 /** Concatenates prose and commands: `advise('to start it, run: ', labCommand('up'))`. */
 export const advise = (...hints: readonly Hint[]): Advice => new Advice(hints.flatMap(getParts));
 
-export const joinHints = (hints: readonly Hint[], separator: string): Advice =>
-  advise(...hints.flatMap((hint, n) => (n === 0 ? [hint] : [separator, hint])));
+/** Returns an empty string for no hints, so that the result counts as no hint. */
+export const joinHints = (hints: readonly Hint[], separator: string): Hint =>
+  hints.length === 0 ? '' : advise(...hints.flatMap((hint, n) => (n === 0 ? [hint] : [separator, hint])));
 
 /** Like `joinHints`, but skips the missing hints. Returns undefined if none is left. */
 export function joinOptionalHints(hints: readonly (Hint | undefined)[], separator: string): Hint | undefined {

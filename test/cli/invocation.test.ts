@@ -27,6 +27,18 @@ test('only hints name the program as the user has started it', async () => {
   expect(status.stdout).toContain('run: ./lab up --host simulated:world');
 });
 
+test('a hint names the symlink through which lab was started', async () => {
+  const cwd = createTempDirectory();
+  symlinkSync(join(clone, 'lab'), join(cwd, 'mylab'));
+  const env = createTestEnvironment(cwd);
+  const run = (program: string, PATH?: string) => execa(program, ['list'], { cwd, env: { ...env, PATH } });
+
+  const [byPath, byName] = await Promise.all([run('./mylab', env.PATH), run('mylab', `${cwd}:${env.PATH}`)]);
+
+  expect(byPath.stdout).toMatch(/run: \.\/mylab up$/);
+  expect(byName.stdout).toMatch(/run: mylab up$/);
+});
+
 describe('a suggested command selects the same lab', () => {
   const file = 'my labs/other.yaml';
 

@@ -6,6 +6,7 @@ import {
   advise,
   formatHint,
   formatHints,
+  joinHints,
   labCommand,
   labCommandWith,
   labRestart,
@@ -50,6 +51,10 @@ describe('a command', () => {
   test('is never looked for in text, which may be a program’s output', () => {
     expect(formatHint(advise('run: lab up; ', verbatim('lab down')), invocation)).toBe('run: lab up; lab down');
   });
+});
+
+test('an error with an empty list of hints has no line for them', () => {
+  expect(new LabError('failed', joinHints([], '\n')).explain()).toBe('failed');
 });
 
 test('programs receive hints as strings', () => {
