@@ -6,7 +6,6 @@ import type { Session } from '../labs/session.ts';
 import type { MachineRegistryEntry } from '../labs/registry.ts';
 import { parseHostLocation, formatHostLocation } from '../labs/host-location.ts';
 import { getCookbookFile, getCookbookHost } from '../labs/cookbook.ts';
-import { setHintSelection } from './invocation.ts';
 
 /** The options shared by all commands that operate on a lab. */
 export interface CommonCliOptions extends Pick<
@@ -68,8 +67,7 @@ export function createLabCliCommand(help = ''): Command {
     )
     .optionsGroup('Options:')
     .hook('preAction', recordNameSource)
-    .hook('preAction', applyCookbookOption)
-    .hook('preAction', (command) => setHintSelection(command.opts()));
+    .hook('preAction', applyCookbookOption);
 }
 
 /** Adds and returns a subcommand with the lab selection options, such as `lab sandbox up`. */

@@ -8,7 +8,7 @@ import { lendTerminalToSsh, readProgressLine, waitProgressLine } from './progres
 import type { createRunReporter } from './reporters/index.ts';
 import { canOverwriteLines, supportsColour, createColourStream } from './terminal.ts';
 import { places } from '../places/index.ts';
-import { labProgramArgv } from './invocation.ts';
+import { labProgramArgv, setHintSelection } from './invocation.ts';
 import { advise, Advice, type Hint } from '../model/hint.ts';
 
 /** A session attached to this process's terminal. */
@@ -56,7 +56,7 @@ function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, s
 
 /**
  * Creates a session that connects the library to the terminal: it prints events, prompts the user and forwards
- * Ctrl-C.
+ * Ctrl-C. From then on, suggested commands select its lab.
  * @throws InvalidInputError
  */
 export function createTerminalSession(
@@ -101,6 +101,7 @@ export function createTerminalSession(
   }
 
   const selection = { file, name, isNameFromEnv, mayBeNew, host, hypervisor, hosts, adopt, cookbook };
+  setHintSelection(selection);
   return {
     ...selection,
     places,

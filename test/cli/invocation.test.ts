@@ -91,6 +91,14 @@ describe('a suggested command selects the same lab', () => {
     expect(await select(words)).toEqual(await select(args, env));
   });
 
+  test('in a subcommand, whose parent parses the options', async () => {
+    const cwd = createProject();
+
+    const { stderr } = await runLab(['fault', 'pause', 'node1', '--file', file, ...world], { cwd });
+
+    expect(stderr).toContain(`run: lab up --file '${file}' --host simulated:world`);
+  });
+
   test('with the options of openLab', async () => {
     const cwd = createProject();
     const lab = await openLab({ file: join(cwd, file), host: `simulated:${cwd}/world`, env: { XDG_STATE_HOME: cwd } });

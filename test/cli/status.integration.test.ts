@@ -55,7 +55,7 @@ test('status suggests a command that retries a failed resource', async () => {
   for (const guest of ['molly', 'frederick'] as const)
     Object.assign(state.running[guest], { mounts: [], mountFailed: true });
   writeFileSync(path, JSON.stringify(state));
-  const cleanup = `ssh ${hostArgs} molly -- crm_resource --cleanup --resource shared-storage`;
+  const cleanup = `ssh molly ${hostArgs} -- crm_resource --cleanup --resource shared-storage`;
 
   const status = await run(`status ${hostArgs}`);
   expect(status).toContain('shared filesystem: /shared (gfs2) not mounted\n');

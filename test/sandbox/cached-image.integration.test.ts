@@ -142,7 +142,7 @@ test('if the lab’s disk is full, the cached image is kept and the hint mention
 
   const { failure } = await getImage(cache, { state });
 
-  expect(failure?.hint).toContain('set "directory" in lab.yaml');
+  expect(String(failure?.hint)).toContain('set "directory" in lab.yaml');
   expect(readdirSync(join(state, 'systems'))).toEqual([]);
   expect((await getImage(cache)).wasBuilt).toBe(false);
 });

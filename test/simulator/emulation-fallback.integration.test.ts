@@ -9,6 +9,7 @@ import { listDoctorChecks, diagnoseFindings } from '../../src/api/diagnosis/run-
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
 import { createTestWorld, getWorldReaders, createPreparedWorld, type TestWorld } from './world.ts';
+import { formatHints } from '../../src/model/hint.ts';
 
 const lab = parseLab(
   'hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ncluster: {stack: none}',
@@ -106,7 +107,10 @@ test.each([
     const readers = getWorldReaders(world.hosts, 'host');
     const checks = await listDoctorChecks(scopeLabToHost(lab), readers);
     const findings = await Promise.all(checks.map((check) => check.run(readers)));
-    expect(diagnoseFindings(findings).cause).toMatchObject({ name: 'kvm-does-not-work', fix: { command: 'lab up' } });
+    expect(formatHints(diagnoseFindings(findings).cause)).toMatchObject({
+      name: 'kvm-does-not-work',
+      fix: { command: 'lab up' },
+    });
 
     expect(await up(world)).toEqual([`using QEMU emulation for molly, frederick ${cause}`]);
     expect(await readDomainTypes(world)).toEqual(['qemu qemu', 'qemu qemu']);

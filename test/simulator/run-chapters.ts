@@ -5,13 +5,22 @@ import type { EngineEvent, StepEvent } from '../../src/model/event.ts';
 import type { HostPool } from '../../src/model/host.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import { snapshotTree } from '../cli/process.ts';
-import { type Formatted, formatHints } from '../../src/model/hint.ts';
+import { formatHints, formatHint } from '../../src/model/hint.ts';
 
 /** A journal that records nothing, so results depend only on the simulated world. */
 const journal = { add: async () => {}, evidence: async () => undefined } as unknown as Journal;
 
+/** Formats a step's hints, so that tests can match them as text. The changes keep their identity otherwise. */
+export const withHintAsText = (step: StepEvent): StepEvent => ({
+  ...step,
+  ...formatHints({ failure: step.failure, evidence: step.evidence }),
+  changes: step.changes.map((change) =>
+    'notice' in change && change.notice ? { ...change, notice: formatHint(change.notice) } : change,
+  ),
+});
+
 export interface TestRunResult {
-  readonly steps: readonly Formatted<StepEvent>[];
+  readonly steps: readonly StepEvent[];
   /** One `id: message` entry per failed step. */
   readonly failed: readonly string[];
 }
@@ -25,9 +34,9 @@ export async function runTestChapters(
   chapters: readonly Chapter[],
   { dry = false, ...prompts }: { dry?: boolean } & Pick<EngineOptions, 'approveOverwrite' | 'approveDestructive'> = {},
 ): Promise<TestRunResult> {
-  const steps: Formatted<StepEvent>[] = [];
+  const steps: StepEvent[] = [];
   const emit = (event: EngineEvent) => {
-    if (event.event === 'step') steps.push(formatHints(event));
+    if (event.event === 'step') steps.push(withHintAsText(event));
   };
   const options = { lab: 'lolcats', where: 'simulated', chapters, hosts, journal, evidenceStore: journal, emit };
   await (dry ? executeDryRun : executeRun)({ ...options, timeoutScale: async () => 1, pause: 5, ...prompts });

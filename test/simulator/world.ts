@@ -17,6 +17,7 @@ import { parseLab } from '../../src/labs/parse-lab.ts';
 import { copyFixture } from '../shared-fixtures.ts';
 import type { SimulatorState } from '../../src/places/simulator/state.ts';
 import { runToExit } from '../../src/util/run-or-throw.ts';
+import { withHintAsText } from './run-chapters.ts';
 
 export const lab = parseLab(
   'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}',
@@ -71,7 +72,7 @@ export function openWorld(directory: string, bootTime = 40, desired = lab): Test
     async up(...only) {
       const failed: StepEvent[] = [];
       const emit = (event: EngineEvent) => {
-        if (event.event === 'step' && event.verdict === 'failed') failed.push(event);
+        if (event.event === 'step' && event.verdict === 'failed') failed.push(withHintAsText(event));
       };
       const journal = new Journal(join(directory, 'journal.jsonl'));
       const timeoutScale = async () => 1;

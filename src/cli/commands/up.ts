@@ -18,7 +18,7 @@ import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { MissingSettingsError } from '../../api/preflight/missing-settings.ts';
 import type { Capabilities } from '../../labs/place.ts';
 import { Advice, labCommand } from '../../model/hint.ts';
-import { formatCliHint, setHintSelection } from '../invocation.ts';
+import { formatCliHint } from '../invocation.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {
   readonly detailedExitcode?: boolean;
@@ -92,9 +92,7 @@ Examples:
     } catch (error) {
       if (!(error instanceof MissingSettingsError) || !canPrompt) throw error;
       await (await import('../settings-prompt.ts')).promptForMissingSettings(error);
-      const withLabFile = options.cookbook ? { ...options, cookbook: false, file: undefined } : options;
-      setHintSelection(withLabFile);
-      await runUp(withLabFile);
+      await runUp(options.cookbook ? { ...options, cookbook: false, file: undefined } : options);
     }
   });
 

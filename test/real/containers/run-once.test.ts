@@ -281,10 +281,12 @@ describe.for(['SIGKILL', 'SIGTERM'] as const)('the postgresql template, after %s
       const wasRunning = running.kill(signal);
       expect(wasRunning, (await running).all).toBe(true);
       await project.inGuest('db1', `touch ${gate}.open`);
+      // SIGTERM cancels the command, which then runs again only on request. The hint's `lab up` comes next.
+      const { all: plan } = await project.start('up', '--dry-run');
+      if (plan.includes('to run it again'))
+        await followHint(project, plan.replaceAll(' && lab up', ''), 'to run it again');
     }
-    const resumed = await project.start('up');
-    const { exitCode, all } =
-      resumed.exitCode === 0 ? resumed : await followHint(project, resumed.all, 'to run it again');
+    const { exitCode, all } = await project.start('up');
 
     expect(exitCode, all).toBe(0);
     expect(
