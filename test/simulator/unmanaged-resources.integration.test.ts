@@ -202,7 +202,7 @@ test.each([
   const dryRun = (adopt: readonly string[]) =>
     runTestChapters(world.hosts, buildRecipeChapters({ ...lab, adopt }), { dry: true });
   const getHintedAdoptions = ({ steps }: TestRunResult) =>
-    steps.find(({ failure }) => failure)?.failure?.hint?.match(/(?<=--adopt )\S+/g) ?? [];
+    String(steps.find(({ failure }) => failure)?.failure?.hint).match(/(?<=--adopt )\S+/g) ?? [];
 
   const first = await dryRun([]);
   const second = await dryRun(getHintedAdoptions(first));
