@@ -18,7 +18,7 @@ import { assertLabExists } from '../labs/lab-not-found.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from '../labs/confirm.ts';
 import { assertNotInterrupted, emitSessionEvent, emitNotice, formatSessionHint } from '../labs/session.ts';
 import type { LabContext } from '../labs/context.ts';
-import { advise, labCommand, Advice, formatHint } from '../model/hint.ts';
+import { advise, labCommand, type Advice, formatHint } from '../model/hint.ts';
 
 /** User options that apply to every run. */
 export interface CommonRunOptions {

@@ -30,7 +30,7 @@ import { emitNotice } from '../labs/session.ts';
 import { assertLabOwnership, type CommonRunOptions, runChapters } from './run-chapters.ts';
 import type { LabContext } from '../labs/context.ts';
 import { buildUpChapters } from './up-chapters.ts';
-import { type Hint, advise, labCommand, labUp, Advice, formatHint } from '../model/hint.ts';
+import { type Hint, advise, labCommand, labUp, type Advice, formatHint } from '../model/hint.ts';
 
 interface RestoreOptions extends CommonRunOptions {
   /** The command that the user ran, if the restore is only one part of it. */
@@ -105,7 +105,7 @@ async function assertSnapshotExists(context: LabContext, name: string): Promise<
  * @throws RefusedError
  */
 async function assertGuestsCreated(context: LabContext, action: string): Promise<void> {
-  const { lab, hosts, session } = context;
+  const { lab, hosts } = context;
   if (coversHost(lab, getSnapshotDriver(context))) return;
   assertLayoutApplied(context, action);
   const { readState } = getDrivers(lab).hypervisor;

@@ -121,7 +121,7 @@ function createFencingProblemFinder(guest: string): ProblemFinder {
 
 /** @throws LabError on timeout, with the fixes for the problems that remain */
 async function awaitHealthyCluster(context: LabContext, timeoutMs: number): Promise<void> {
-  const { lab, hosts, session } = context;
+  const { lab, hosts } = context;
   const on = (name: string) => hosts.host(name);
   // Reject a missing resource file now. No amount of waiting would help.
   lab.resources?.text();

@@ -9,7 +9,7 @@ import type { createRunReporter } from './reporters/index.ts';
 import { canOverwriteLines, supportsColour, createColourStream } from './terminal.ts';
 import { places } from '../places/index.ts';
 import { labProgramArgv, setHintSelection } from './invocation.ts';
-import { advise, Advice, type Hint } from '../model/hint.ts';
+import { advise, type Advice, type Hint } from '../model/hint.ts';
 
 /** A session attached to this process's terminal. */
 export interface TerminalSession extends Session {

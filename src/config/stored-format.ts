@@ -129,8 +129,9 @@ const renamedScenarios = new Map([
 
 /** A key under `cluster.accept` is `SCENARIO` or `SCENARIO/VIOLATION`. */
 function renameScenarios(stored: string): string {
-  const data = stored.includes('accept') ? tryParse(stored)?.data : undefined;
-  const keys = Object.keys((data as { cluster?: { accept?: object } } | undefined)?.cluster?.accept ?? {});
+  if (!stored.includes('accept')) return stored;
+  const data = tryParse(stored)?.data as { readonly cluster?: StoredRecord | null } | undefined;
+  const keys = Object.keys(data?.cluster?.accept ?? {});
   let text = stored;
   for (const key of keys) {
     const renamed = key.replace(/^[^/]+/, (name) => renamedScenarios.get(name) ?? name);

@@ -1,8 +1,8 @@
 import type { Lab } from '../config/lab.ts';
-import { Journal } from '../engine/journal.ts';
+import { type Journal } from '../engine/journal.ts';
 import { invalidInput } from '../model/errors.ts';
 import type { HostPool, Lock } from '../model/host.ts';
-import { LabCreatorFile } from './creator-file.ts';
+import { type LabCreatorFile } from './creator-file.ts';
 import type { Place, UnreachableHosts } from './place.ts';
 import { type ResolvedSession, toQuietSession } from './session.ts';
 import { advise, labCommand } from '../model/hint.ts';

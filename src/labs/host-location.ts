@@ -4,7 +4,7 @@ import { xenCapabilitiesPath, parseDom0State, xenFeaturesPath } from '../facts/d
 import { type SshLogin, getSharedConnectionName } from '../hosts/ssh.ts';
 import type { Lab } from '../config/lab.ts';
 import { libvirtUrlPattern, sshUrlPattern, HOST_OPTION_VALUES_TEXT } from '../config/schema/values.ts';
-import { invalidInput, InvalidInputError } from '../model/errors.ts';
+import { invalidInput, type InvalidInputError } from '../model/errors.ts';
 
 /** A parsed `--host` value. `local` means that this machine is a Xen dom0. */
 export type HostLocation =

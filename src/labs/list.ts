@@ -8,7 +8,7 @@ import {
 } from './registry.ts';
 import { emitNotice, type Session } from './session.ts';
 import type { PlaceEntry } from './place.ts';
-import { Advice, type Hint } from '../model/hint.ts';
+import { type Advice, type Hint } from '../model/hint.ts';
 
 /** A row of `lab list`. Its keys are public through `lab list --json` and must not be renamed. */
 export interface ListedLab {

@@ -10,7 +10,7 @@ import type { ApprovalOptions, LabContext, OpenContextOptions } from './context.
 import type { LabListing } from './list.ts';
 import type { LabRegistryEntry, MachineRegistryEntry } from './registry.ts';
 import type { HostAccessOptions, ResolvedSession, Session } from './session.ts';
-import { Advice, type Hint } from '../model/hint.ts';
+import { type Advice, type Hint } from '../model/hint.ts';
 
 /*
  * A place is where a lab's hosts come from. It owns everything that differs between the user's own hosts, the sandbox

@@ -10,7 +10,7 @@ import { type LabError, RefusedError } from '../model/errors.ts';
 import { createDirectory } from '../util/create-directory.ts';
 import { formatLabLocation, parseHostLocation } from './host-location.ts';
 import { getLabStateDirectory } from './user-directories.ts';
-import { Advice, otherLabCommand, type Hint, advise, chainCommands } from '../model/hint.ts';
+import { type Advice, otherLabCommand, type Hint, advise, chainCommands } from '../model/hint.ts';
 import { quoteArgv } from '../model/quote.ts';
 
 /*

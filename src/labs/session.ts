@@ -5,7 +5,7 @@ import { getCookbookHost } from './cookbook.ts';
 import type { CommandObserver } from '../hosts/shell-host.ts';
 import type { SshPromptHandler } from '../hosts/ssh.ts';
 import type { PlaceEntry } from './place.ts';
-import { Advice, type Hint, type SelectionOptions, rootLabCommand, formatHint } from '../model/hint.ts';
+import { type Advice, type Hint, type SelectionOptions, rootLabCommand, formatHint } from '../model/hint.ts';
 
 /** A yes/no confirmation request. It is raised before the change in question is made. */
 export interface Question {

@@ -97,7 +97,7 @@ export async function removeFromHosts(context: LabContext, options: RemovalOptio
   if (unreachableHosts.size > 0) throw createPartialDestroyError(context);
 }
 
-function createPartialDestroyError({ session, lab, unreachableHosts }: LabContext): LabError {
+function createPartialDestroyError({ lab, unreachableHosts }: LabContext): LabError {
   const hosts = [...unreachableHosts.keys()].join(' and ');
   const guests = lab.guests.filter(({ host }) => unreachableHosts.has(host)).map(({ name }) => name);
   const disks = lab.image.shared ? [`the lab's disks in ${getParentDirectory(lab.image.path)}`] : [];

@@ -8,7 +8,7 @@ import { assertNoLeftoverSshCommand, createStillRunningError, findLeftoverComman
 import { awaitAnyReboot, type GuestProbes, readBootId, readIfAlive } from './reboots.ts';
 import runOnceScript from './run-once.sh';
 import { buildUserScriptCommand, userCommandTimeoutMs } from './user-script.ts';
-import { advise, chainCommands, labUp, Advice, labSsh } from '../model/hint.ts';
+import { advise, chainCommands, labUp, type Advice, labSsh } from '../model/hint.ts';
 
 /*
  * Runs the commands of `setup.run` and `cluster.bootstrap`, which must not run again once they have succeeded. The

@@ -100,7 +100,7 @@ export async function createResizableLab(
       pause: 10,
     });
     const failed = events.flatMap(({ id, failure }) =>
-      failure ? [`${id}: ${failure.message} (${failure.hint})`] : [],
+      failure ? [`${id}: ${failure.message} (${String(failure.hint)})`] : [],
     );
     const changes = events.flatMap(({ id, changes }) => changes.map((change) => `${id}: ${summariseChange(change)}`));
     return { lab, summary, failed, changes };

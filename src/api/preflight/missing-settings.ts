@@ -72,7 +72,7 @@ function formatLinesToAdd({ lab, session }: SelectedContext, missing: MissingSet
 }
 
 function suggestSettings({ lab, session }: SelectedContext, missing: MissingSettings): Hint {
-  const { cookbook, host, adopt = [] } = session;
+  const { cookbook, adopt = [] } = session;
   // The user now has a lab.yaml instead of --cookbook.
   const command = labCommandWith({ cookbook: undefined }, 'up', ...adopt.flatMap((name) => ['--adopt', name]));
   const useInstalled = `if RHEL 5 is already installed in ${lab.image.path}, set image.install to "none" instead`;

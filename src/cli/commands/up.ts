@@ -17,7 +17,7 @@ import { createTerminalSession } from '../session.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { MissingSettingsError } from '../../api/preflight/missing-settings.ts';
 import type { Capabilities } from '../../labs/place.ts';
-import { Advice, labCommand } from '../../model/hint.ts';
+import { type Advice, labCommand } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
 
 interface Options extends CommonCliOptions, ProvisionOptions {

@@ -6,7 +6,7 @@ import { formatRunFailures, RunTracker, buildRunSummary } from './summary.ts';
 import { TerminalRunView } from './terminal-view.ts';
 import { createStyler } from './format.ts';
 import { printMessage } from '../layout.ts';
-import { Advice, type Hint } from '../../model/hint.ts';
+import { type Advice, type Hint } from '../../model/hint.ts';
 import { formatCliHint, formatJsonLine } from '../invocation.ts';
 
 interface ReporterOptions {

@@ -3,7 +3,7 @@ import { groupStepFailures, type FailureGroup } from '../../model/failures.ts';
 import { wrapMessage } from '../layout.ts';
 import { stripTerminalCodes, pluralize, formatElapsed, indentLines, toPlainText } from '../../util/text.ts';
 import { formatChapterHeading, type RunOutlineEvent, type TextStyler, formatStepTitle } from './format.ts';
-import { Advice, advise, indentHint, mapHintText, type Hint, joinHints } from '../../model/hint.ts';
+import { type Advice, advise, indentHint, mapHintText, type Hint, joinHints } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
 
 /** If more steps than this remain, only a count per chapter is printed. */

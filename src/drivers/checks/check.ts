@@ -5,7 +5,7 @@ import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import type { UnmetRequirement } from '../../steps/task.ts';
-import { Advice, type Hint, advise, labCommand, verbatim } from '../../model/hint.ts';
+import { type Advice, type Hint, advise, labCommand, verbatim } from '../../model/hint.ts';
 
 /** How to repair a problem. */
 export interface Fix {

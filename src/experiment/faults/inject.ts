@@ -68,7 +68,7 @@ async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: rea
 }
 
 /** @throws RefusedError if the fault's target is a guest that is not running */
-async function assertTargetRunning({ lab, hosts, session }: LabContext, [target]: readonly string[]): Promise<void> {
+async function assertTargetRunning({ lab, hosts }: LabContext, [target]: readonly string[]): Promise<void> {
   const guest = lab.guests.find(({ name }) => name === target);
   if (!guest || isDomainAlive(await getDrivers(lab).hypervisor.readState(hosts.host(guest.host), guest))) return;
   throw new RefusedError(`${guest.name} is not running`, advise('to start it, run: ', labUp));

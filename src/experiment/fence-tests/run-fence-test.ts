@@ -83,7 +83,7 @@ export function runLiveFenceTest(
     const readers = createDoctorReaders(context);
     const isManualCluster = await isClusterBuiltManually(context.lab, readers);
     const lab = isManualCluster ? await readManualCluster(context.lab, readers) : filterLabToNodes(context.lab);
-    const scenario = selectFenceScenario(lab, options, session);
+    const scenario = selectFenceScenario(lab, options);
     const { title, powersOff, survivor } = scenario;
     const observe = ({ hosts }: LabContext) => new FenceTestObserver(lab, survivor, (name) => hosts.host(name));
     if (options.dryRun) {

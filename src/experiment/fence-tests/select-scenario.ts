@@ -5,7 +5,6 @@ import { createCutLinkScenario } from './scenarios/cut-link.ts';
 import { createFenceRequestScenario } from './scenarios/fence-request.ts';
 import { createFenceRaceScenario } from './scenarios/partition.ts';
 import { createFenceTestInputError, type FenceScenario } from './fence-scenario.ts';
-import type { LabSelector } from '../../labs/find-lab.ts';
 import { advise, labCommand, labUp } from '../../model/hint.ts';
 
 /** The `lab fence-test` options that select a live scenario and control how it fences. */
@@ -39,14 +38,9 @@ export function isLiveFenceTestRequested(options: FenceScenarioOptions): boolean
 
 /**
  * Returns the scenario that the options select.
- * @param session - makes the commands in hints select the same lab
  * @throws InvalidInputError
  */
-export function selectFenceScenario(
-  lab: NodesOnlyLab,
-  options: FenceScenarioOptions,
-  session: LabSelector = {},
-): FenceScenario {
+export function selectFenceScenario(lab: NodesOnlyLab, options: FenceScenarioOptions): FenceScenario {
   const [removedGuest] = lab.leaving;
   if (removedGuest)
     throw createFenceTestInputError(
@@ -59,7 +53,7 @@ export function selectFenceScenario(
   const scenario =
     options.crash === undefined
       ? createFenceRequestScenario(lab, options.real ?? '', request)
-      : createCrashScenario(lab, options.crash, options.by ?? 'panic', session);
+      : createCrashScenario(lab, options.crash, options.by ?? 'panic');
   const { victim, survivor } = scenario;
   if (victim && !keepsQuorumWithout(lab, victim))
     throw createFenceTestInputError(

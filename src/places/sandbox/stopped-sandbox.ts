@@ -9,7 +9,7 @@ import { advise, labUp } from '../../model/hint.ts';
  * user need not look for it.
  */
 export async function explainErrorIfSandboxStopped(
-  { session, lab, hosts }: Pick<LabContext, 'session' | 'lab' | 'hosts'>,
+  { lab, hosts }: Pick<LabContext, 'lab' | 'hosts'>,
   error: unknown,
 ): Promise<unknown> {
   if (!lab.machine || !(error instanceof CommandLostError) || error.host === lab.machine.name) return error;

@@ -3,7 +3,6 @@ import type { HostCommand } from '../../faults/commands.ts';
 import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-outcome.ts';
-import type { LabSelector } from '../../../labs/find-lab.ts';
 import { advise, labCommand } from '../../../model/hint.ts';
 
 /** Maps each `--by` value to the fault that it injects. */
@@ -17,7 +16,6 @@ export function createCrashScenario(
   lab: Lab,
   guest: string,
   method: keyof typeof faultNameByCrashMethod,
-  session: LabSelector,
 ): FenceScenario {
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const fault = faultsByName[faultNameByCrashMethod[method]];

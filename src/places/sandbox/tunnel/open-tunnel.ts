@@ -32,6 +32,7 @@ async function readRelayPrefix({ hosts, lab: { machine } }: LabContext): Promise
   const { stdout } = await hosts.host(machine.name).read(['printenv', 'SSH_CONNECTION']);
   // The client's address and port, then the server's (ssh(1)).
   const [, , address, port] = stdout.trim().split(' ');
+  if (address === undefined || port === undefined) return [];
   return ['env', `${sshRelayVariable}=${getSharedConnectionName(machine.login)} [${address}]:${port}`];
 }
 
