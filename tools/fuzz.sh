@@ -4,7 +4,7 @@
 # need no guests. With --containers, it runs command sequences on real containers instead.
 set -eu
 tests=(
-  --project fast --project integration --project interruptions --project dom0-sequences
+  --project fast --project integration --project interruptions --project kill-points --project dom0-sequences
   test/fuzz config/hostile interruptions/host-failures interruptions/kill-points interruptions/destroy test/sequences
   verdict/availability-properties formats/xl-parser
 )
