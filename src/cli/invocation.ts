@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { basename, relative, resolve } from 'node:path';
 import type { LabSelector } from '../labs/find-lab.ts';
 import { getSelectionOptions } from '../labs/session.ts';
@@ -27,17 +27,17 @@ export const formatJsonLine = (data: unknown, replacer?: (key: string, value: un
   `${JSON.stringify(formatHints(data, { selection }), replacer)}\n`;
 
 /** The path that the user invoked, which may be a symlink. */
-const getEntryScript = () => process.argv[1] ?? '';
+const entryScript = process.argv[1] ?? '';
 
 /** The argv prefix that starts lab: the Node executable and the entry script. */
-export const labProgramArgv = [process.execPath, getEntryScript()] as const;
+export const labProgramArgv = [process.execPath, entryScript] as const;
 
 /** Returns how lab was invoked: `lab`, `./lab`, `../lab/lab`, `npx lab` or `node dist/lab.js`. */
 function formatProgram(): string {
   const { PATH = '' } = process.env;
-  const entryScript = getEntryScript();
   if (entryScript.includes('/node_modules/.bin/')) return 'npx lab';
-  if (entryScript === '') return 'lab';
+  // Another program may have imported the command line.
+  if (!existsSync(entryScript) || !['lab', 'lab.js'].includes(basename(realpathSync(entryScript)))) return 'lab';
   const name = basename(entryScript);
   const candidates = PATH.split(':').map((directory) => resolve(directory, name));
   if (entryScript === candidates.find(existsSync)) return quoteArgv([name]);
@@ -49,7 +49,7 @@ function formatProgram(): string {
 }
 
 /** Whether the user ran `sudo lab`. In a shell opened by sudo(8), SUDO_COMMAND holds the shell instead. */
-const isUnderSudo = () => process.env.SUDO_COMMAND?.includes(basename(getEntryScript())) ?? false;
+const isUnderSudo = () => process.env.SUDO_COMMAND?.includes(basename(entryScript)) ?? false;
 
 /** Environment variables that lab and its downloads need. sudo(8) drops them unless they are passed explicitly. */
 const preservedEnvPattern = /^(XDG_(STATE|CACHE)_HOME|LAB_\w+|\w+_proxy)$/i;

@@ -17,7 +17,7 @@ test.for([
   ['test/real/xen/existing-dom0.ts', 'fast lint integration xen-cluster xen-dom0'],
   [
     'src/drivers/hypervisors/xen-xl/index.ts',
-    'fast lint integration interruptions smoke quick-start xen-cluster configuration xen-dom0',
+    'fast lint integration interruptions smoke quick-start kill-points xen-cluster configuration xen-dom0',
   ],
 ] as const)('a change to %s selects %s', ([path, expected]) => {
   expect(selectAffectedSuites(suites, [path]).map(({ name }) => name)).toEqual(expected.split(' '));
