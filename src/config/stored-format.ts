@@ -130,8 +130,9 @@ const renamedScenarios = new Map([
 /** A key under `cluster.accept` is `SCENARIO` or `SCENARIO/VIOLATION`. */
 function renameScenarios(stored: string): string {
   if (!stored.includes('accept')) return stored;
-  const data = tryParse(stored)?.data as { readonly cluster?: StoredRecord | null } | undefined;
-  const keys = Object.keys(data?.cluster?.accept ?? {});
+  const data = tryParse(stored)?.data as StoredRecord | undefined;
+  const cluster = data?.cluster as StoredRecord | null | undefined;
+  const keys = Object.keys(cluster?.accept ?? {});
   let text = stored;
   for (const key of keys) {
     const renamed = key.replace(/^[^/]+/, (name) => renamedScenarios.get(name) ?? name);
