@@ -132,7 +132,7 @@ export const getParsedLabFile = ({ parsed, source, file = DEFAULT_LAB_SOURCE[1] 
   parsed?.text === source ? parsed : parseLabFile(source, file);
 
 /**
- * Resolves a candidate far enough to compare its name and location with the registry.
+ * Reads the name and host of a candidate lab, so that they can be compared with the registry.
  * @throws InvalidInputError
  */
 function resolveCandidate(candidate: SelectedLab, { hypervisor }: LabSelector): Lab {

@@ -77,7 +77,7 @@ export interface Place extends LabConnections {
   // Opening the lab (open.ts).
 
   /**
-   * Precedes the first write to the machines. A dry run only reports what it would ask.
+   * Asks for any approval that lab needs before it first writes to the machines. A dry run only shows the question.
    * @throws DeclinedError, InvalidInputError
    */
   approveWrites(options: ApprovalOptions): Promise<void>;
