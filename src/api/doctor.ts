@@ -1,7 +1,7 @@
 import { selectChaptersById } from '../../recipes/runs/up.ts';
 import { type Problem, formatFixCommand } from '../drivers/checks/check.ts';
 import { listDoctorChecks, diagnoseFindings, type DoctorReport } from './diagnosis/run-checks.ts';
-import { doctorFixChapter } from './diagnosis/fix.ts';
+import { doctorFixChapter, isSameProblem } from './diagnosis/fix.ts';
 import { scopeLabToHost } from '../config/lab.ts';
 import { withLabContext } from '../labs/open.ts';
 import { collectDoctorFindings, createDoctorReaders } from './diagnosis/diagnose-run.ts';
@@ -27,13 +27,14 @@ export async function runDoctor(
   fix = false,
   onReport?: (report: DoctorReport) => void,
 ): Promise<DoctorReport> {
-  const attemptedFixes = new Set<string>();
+  const attempted: Problem[] = [];
   for (;;) {
     const examination = await withLabContext(session, buildDoctorReport, { changes: fix });
     onReport?.(examination);
     const { cause, layer } = examination.diagnosis;
-    if (!fix || !cause || layer === undefined || attemptedFixes.has(cause.name)) return examination;
-    attemptedFixes.add(cause.name);
+    if (!fix || !cause || layer === undefined) return examination;
+    if (attempted.some((earlier) => isSameProblem(earlier, cause))) return examination;
+    attempted.push(cause);
     if (!(await withLabContext(session, (context) => applyFix(context, cause, layer)))) return examination;
   }
 }

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { runLab } from '../cli/in-process.ts';
+import { createRunningLabCopy } from '../cli/process.ts';
 import { createKvmWorld, kvmLab as lab, createRunningKvmLab } from '../simulator/kvm-world.ts';
 import type { TestWorld } from '../simulator/world.ts';
 
@@ -55,6 +56,18 @@ test.each([
   const { code, stdout } = await runDoctorCli(world, '--fix');
   expect(stdout).toContain(`cause: ${cause}`);
   expect(stdout).toContain('cause: cluster-stopped: the cluster is not running on frederick');
+  expect(stdout.trimEnd().split('\n').at(-1)).toBe('all checks passed');
+  expect(code).toBe(0);
+});
+
+test('--fix after lab down starts each guest in turn, then the cluster', async () => {
+  const cwd = await createRunningLabCopy();
+  const host = ['--host', 'simulated:world'];
+  expect((await runLab(['down', ...host], { cwd })).code).toBe(0);
+
+  const { code, stdout } = await runLab(['doctor', '--fix', ...host], { cwd });
+
+  expect(stdout).toMatch(/cause: guest-off: molly is off\n[^]*cause: guest-off: frederick is off\n/);
   expect(stdout.trimEnd().split('\n').at(-1)).toBe('all checks passed');
   expect(code).toBe(0);
 });

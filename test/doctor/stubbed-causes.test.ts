@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { collectDoctorFindings } from '../../src/api/diagnosis/diagnose-run.ts';
+import { isSameProblem } from '../../src/api/diagnosis/fix.ts';
 import { diagnoseFindings } from '../../src/api/diagnosis/run-checks.ts';
 import { NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import type { HostPool } from '../../src/model/host.ts';
 import { kvmLab as lab, createRunningKvmLab } from '../simulator/kvm-world.ts';
 import { diagnoseWorld, type HostStubs, formatTestFindings } from './helpers.ts';
+import { assertDefined } from '../../src/util/assert-defined.ts';
 import { formatHints } from '../../src/model/hint.ts';
 
 const dropIn = '/etc/systemd/system/fence_virtd.service.d';
@@ -320,4 +322,18 @@ test('reports the missing fence_virtd drop-in instead of guessing a cause', asyn
     await world.sh('dom0', line);
   expect((await diagnoseWorld(world)).diagnosis.healthy).toBe(true);
   expect((await diagnoseWorld(world, stubUnansweredRequest(''))).cause).toBe('log-silent');
+});
+
+test('a skewed clock remains the same problem as time passes, but another guest’s is a new one', async () => {
+  const world = await createRunningKvmLab();
+  const diagnoseSkew = async (guest: string, now: number) => {
+    const stubDate = (seconds: number) => ({ message: { date: `${seconds}\n` } });
+    const stubs = { host: stubDate(now), molly: stubDate(now), frederick: stubDate(now), [guest]: stubDate(1) };
+    return assertDefined((await diagnoseWorld(world, stubs)).diagnosis.cause, 'the cause');
+  };
+  const first = await diagnoseSkew('molly', 1764000000);
+
+  expect(first.name).toBe('clock-skew');
+  expect(isSameProblem(first, await diagnoseSkew('molly', 1764000005))).toBe(true);
+  expect(isSameProblem(first, await diagnoseSkew('frederick', 1764000000))).toBe(false);
 });

@@ -7,6 +7,12 @@ import { advise, verbatim, formatHint } from '../../model/hint.ts';
 /** A guest may need this long to boot on a machine without KVM. */
 const timeoutMs = 240_000;
 
+/** Whether two problems are one and the same. A name is not enough, since two guests can both be off. */
+export function isSameProblem(a: Problem, b: Problem): boolean {
+  const getFixId = ({ fix }: Problem) => fix.id ?? formatHint(fix.command);
+  return a.name === b.name && a.fix.where === b.fix.where && getFixId(a) === getFixId(b);
+}
+
 /** Builds a single-step chapter that fixes a cause. Returns undefined if one change is not enough. */
 export function doctorFixChapter(checks: readonly DoctorCheck[], layer: string, cause: Problem): Chapter | undefined {
   const { change, where, until, message, command } = cause.fix;
@@ -22,7 +28,7 @@ export function doctorFixChapter(checks: readonly DoctorCheck[], layer: string, 
       const finding = await check?.run(readers);
       if (!finding) return [change];
       // Prefer the latest change, which may differ from the original, such as by setting a clock to a later time.
-      if (finding.state === 'broken' && finding.cause?.name === cause.name) return [finding.cause.fix.change ?? change];
+      if (finding.cause && isSameProblem(finding.cause, cause)) return [finding.cause.fix.change ?? change];
       // The cause is gone. Keep waiting as long as the fix's `until` check is failing.
       const awaited = await findCheck(until)?.run(readers);
       return awaited?.state === 'broken' ? [wait(awaited.observed)] : [];

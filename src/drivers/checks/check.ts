@@ -19,6 +19,8 @@ export interface Fix {
   readonly until?: string;
   /** The IDs of the chapters that `--fix` reruns if a single change is not enough. */
   readonly chapters?: readonly string[];
+  /** Identifies the fix in place of `command`, if that differs from one check to the next. */
+  readonly id?: string;
 }
 
 /** Something that is wrong with a lab, and its fix. `lab doctor` reports the first in causal order as the cause. */

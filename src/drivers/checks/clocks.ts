@@ -38,6 +38,6 @@ export const clockSkewCheck = (lab: LabOnHost): DoctorCheck =>
       message:
         `${name}'s clock is ${Math.abs(skewed.skew)} s ` +
         `${skewed.skew < 0 ? 'behind' : 'ahead of'} ${lab.host.name}`,
-      fix: createCommandFix('set the clock', name, ['date', '-u', '-s', `@${now}`]),
+      fix: { ...createCommandFix('set the clock', name, ['date', '-u', '-s', `@${now}`]), id: 'set-clock' },
     });
   });
