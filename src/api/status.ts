@@ -3,7 +3,12 @@ import { filterLabToNodes } from '../config/nodes.ts';
 import { withExistingLabContext } from '../labs/existing-lab.ts';
 import { listOutOfMemoryGuests } from './diagnosis/diagnose-run.ts';
 import { describeOomKills } from '../drivers/checks/memory.ts';
-import { isLabMissing, createLabNotFoundError, notifyIfNeverProvisioned } from '../labs/lab-not-found.ts';
+import {
+  isLabMissing,
+  createLabNotFoundError,
+  notifyIfNeverProvisioned,
+  readGuestState,
+} from '../labs/lab-not-found.ts';
 import { type OutstandingRestore, readOutstandingRestore } from './preflight/outstanding-restore.ts';
 import { type ActiveRun, readActiveRun } from './run-chapters.ts';
 import { emitNotice, type Session } from '../labs/session.ts';
@@ -247,10 +252,11 @@ async function readDownStatus(
 }
 
 /** @throws NotReadyError if the sandbox is not running */
-async function readGuest({ hosts, lab, unreachableHosts }: LabContext, guest: Guest) {
+async function readGuest(context: LabContext, guest: Guest) {
+  const { hosts, lab, unreachableHosts } = context;
   const { name, host, address } = guest;
   const drivers = getDrivers(lab);
-  const state = unreachableHosts.has(host) ? 'unknown' : await drivers.hypervisor.readState(hosts.host(host), guest);
+  const state = unreachableHosts.has(host) ? 'unknown' : await readGuestState(context, guest);
   const base = { name, host, address, domain: state ?? 'absent' };
   // If the host is unreachable, the state is `unknown`. That counts as alive, so the guest is queried directly.
   if (!isDomainAlive(state)) return { guest: { ...base, system: 'off' }, isStateKnown: true, cluster: undefined };

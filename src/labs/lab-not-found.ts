@@ -71,13 +71,24 @@ export async function explainErrorIfLabAbsent(context: LookupContext, error: unk
   return error;
 }
 
+/**
+ * Reads the state of a guest's domain. A lab that was never provisioned may share its guests' names with another lab.
+ * @returns undefined if there is no domain, or only that other lab's
+ */
+export async function readGuestState({ lab, hosts, place }: LookupContext, guest: Guest): Promise<string | undefined> {
+  const { readState, readOwner } = getDrivers(lab).hypervisor;
+  const host = hosts.host(guest.host);
+  const [state, isUnprovisioned] = await Promise.all([readState(host, guest), place.isUnprovisioned()]);
+  if (state === undefined || !isUnprovisioned) return state;
+  const owner = await readOwner(host, guest);
+  return owner === undefined || owner === lab.name ? state : undefined;
+}
+
 /** Whether there is no trace of the lab. On user-provided hosts, guests that were created by hand count as a lab. */
 export async function isLabMissing(context: LookupContext): Promise<boolean> {
   if (!(await context.place.isUnprovisioned())) return context.place.isAbsent();
-  const { lab, hosts } = context;
-  const { readState } = getDrivers(lab).hypervisor;
-  const isMissing = (guest: Guest) => readIfReachable(async () => !(await readState(hosts.host(guest.host), guest)));
-  return (await Promise.all(lab.guests.map(isMissing))).every(Boolean);
+  const isMissing = (guest: Guest) => readIfReachable(async () => !(await readGuestState(context, guest)));
+  return (await Promise.all(context.lab.guests.map(isMissing))).every(Boolean);
 }
 
 /**

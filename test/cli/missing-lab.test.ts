@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
-import { createTempDirectory } from './process.ts';
+import { createRunningLabCopy, createTempDirectory } from './process.ts';
 
 test.for([
   { what: 'an unknown name', selection: ['--name', 'numbrs'], code: 2 },
@@ -15,4 +15,19 @@ test.for([
 
   expect([status.code, down.code, destroy.code]).toEqual([code, code, 0]);
   expect(down.stderr).toMatch(/unknown lab "numbrs"|no lab named lolcats/);
+});
+
+test.for(['running', 'stopped'])("another lab's %s guests of the same name do not make a lab exist", async (state) => {
+  const cwd = await createRunningLabCopy();
+  const host = ['--host', 'simulated:world'];
+  if (state === 'stopped') await runLab(['down', ...host], { cwd });
+
+  const status = await runLab(['status', '--name', 'nope', ...host], { cwd });
+  const down = await runLab(['down', '--name', 'nope', ...host], { cwd });
+  const destroy = await runLab(['destroy', '--yes', '--name', 'nope', ...host], { cwd });
+
+  expect([status.code, down.code, destroy.code]).toEqual([1, 1, 0]);
+  expect(status.stdout).toMatch(/molly +\S+ +absent/);
+  expect(down.stderr).toContain('no lab named nope');
+  expect((await runLab(['status', ...host], { cwd })).code).toBe(0);
 });
