@@ -106,7 +106,8 @@ function validateStackSpecificKeys(spec: LabSpec): readonly ConfigError[] {
     const path = key.split('.');
     const stacks = drivers.flatMap(([name, { configKeys }]) => (configKeys?.includes(key) ? name : []));
     if (stacks.includes(spec.cluster.stack) || getValueAtPath(spec, path) === undefined) return [];
-    return [{ path, at: 'key', message: `can be set only if cluster.stack is "${stacks.join('" or "')}"` }];
+    const message = `can be set only if cluster.stack is "${stacks.join('" or "')}"`;
+    return [{ path, at: 'key', message, hint: `to keep the stack "${spec.cluster.stack}", remove "${key}"` }];
   });
 }
 

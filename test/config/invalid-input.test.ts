@@ -447,6 +447,14 @@ describe('conflicting values', () => {
     expect(getErrorLines(text)[0]).toContain(expected);
   });
 
+  it('leads from a misspelt key of another cluster stack to a valid file', () => {
+    expect(getErrorLines(`${guests}hostCluster: none`)[1]).toBe('  did you mean "dom0Cluster"?');
+    expect(getErrorLines(`${guests}dom0Cluster: none`)[1]).toBe(
+      '  to keep the stack "pacemaker", remove "dom0Cluster"',
+    );
+    expect(getErrorLines(guests)).toEqual([]);
+  });
+
   const cman = `${xmLab}cluster: {stack: cman}\n`;
   it.each([
     ['consensus', `${xmLab}cluster: {stack: cman, consensus: 30000}`],
