@@ -201,19 +201,21 @@ function createStopSignal({ session }: LabContext, lock: Lock | undefined): Abor
 }
 
 /** @throws InvalidInputError if someone else created the lab and `--adopt` does not list it */
-export async function assertLabOwnership({ session, lab, hosts, creatorFile }: LabContext): Promise<void> {
+export async function assertLabOwnership({ session, lab, hosts, place, creatorFile }: LabContext): Promise<void> {
   const other = session.adopt?.includes(lab.name) ? undefined : await creatorFile.readOtherCreator(hosts);
   if (other === undefined) return;
-  const adopt = labCommand('up', '--adopt', lab.name);
+  // Labs that share a host must differ in more than their names (steps/claims.ts).
+  const separate = place.capabilities.ownsHosts
+    ? advise('to create a separate lab, run: ', labCommand('up', '--name', 'NEW'))
+    : advise(
+        'a separate lab on this host needs its own guest names, addresses and files; ' +
+          'to see the lines to put in lab.yaml, run: ',
+        labCommand('up', '--dry-run', '--name', 'NEW'),
+      );
   throw invalidInput(
     getLabFilePath(session.chosen),
     `the lab ${lab.name} on ${formatLabLocation(lab)} was created by ${other}`,
-    advise(
-      'to create a separate lab, run: ',
-      labCommand('up', '--name', 'NEW'),
-      '; to take over this one, run: ',
-      adopt,
-    ),
+    advise(separate, '; to take over this one, run: ', labCommand('up', '--adopt', lab.name)),
   );
 }
 

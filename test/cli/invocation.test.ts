@@ -116,7 +116,7 @@ describe('a suggested command selects the same lab', () => {
     const { stderr } = await up('bob');
 
     const selection = `--file '${file}' --host simulated:world`;
-    expect(stderr).toContain(`run: lab up --name NEW ${selection}; `);
+    expect(stderr).toContain(`run: lab up --dry-run --name NEW ${selection}; `);
     expect(stderr).toContain(`run: lab up --adopt other ${selection}\n`);
   });
 });

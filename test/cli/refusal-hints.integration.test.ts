@@ -108,3 +108,19 @@ test('before a restart is suggested for a new subnet, a virtual IP in the old on
 
   expect(stderr).toContain('warning: virtual IP 192.168.77.100 in vip.crm is outside the new subnet');
 });
+
+test("the hint about someone else's lab leads to a separate lab on the same host", async () => {
+  const cwd = await createRunningLabCopy();
+  const runAsBob = (command: string) => runLab(command.split(' '), { cwd, LAB_USER: 'bob' });
+
+  const refused = await runAsBob('up --host simulated:world');
+  const suggested = /to see the lines to put in lab\.yaml, run: lab ([^;]+);/.exec(refused.stderr)?.[1];
+  expect(suggested, refused.stderr).toBe('up --dry-run --name NEW --host simulated:world');
+
+  const preview = await runAsBob(String(suggested));
+  const lines = preview.stderr.match(/\b(guests|image|network|fencing): \{.*/g) ?? [];
+  writeLabFile(cwd, lines.join('\n'));
+  const created = await runAsBob('up --name NEW --host simulated:world');
+
+  expect(created.code, created.stderr).toBe(0);
+});
