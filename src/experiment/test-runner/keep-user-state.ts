@@ -15,6 +15,7 @@ import { labUp } from '../../model/hint.ts';
 /* Tests reset the guests, so whatever the user has changed in them is saved first. */
 
 export const saveFailureMessage = 'could not save the current state of the guests, so no tests were run';
+const applyFailureMessage = 'could not apply lab.yaml to the existing guests, so no tests were run';
 
 /** Whether only the hosts have been built, as by `lab sandbox up`. A stopped host's guests are unknown. */
 async function hasNoGuests({ lab, hosts }: LabContext): Promise<boolean> {
@@ -43,7 +44,7 @@ export async function prepareToSave(session: Session, yes: boolean | undefined):
   if (!found) return false;
   const isUpToDate = found.testSnapshots?.includes(await createSnapshotNameReader(session)());
   if (!isUpToDate || found.restoring !== undefined)
-    await applyLabFile(session, yes).catch(rethrowAsStartError(session));
+    await applyLabFile(session, yes).catch(rethrowAsStartError(session, applyFailureMessage));
   return true;
 }
 
