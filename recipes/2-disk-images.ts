@@ -1,11 +1,4 @@
-import {
-  type Disk,
-  hasContainerGuests,
-  getGuestDiskHost,
-  type Image,
-  listLabImages,
-  type LabOnHost,
-} from '../src/config/lab.ts';
+import { type Disk, getGuestDiskHost, type Image, listLabImages, type LabOnHost } from '../src/config/lab.ts';
 import { formatBinarySize } from '../src/config/sizes.ts';
 import { $ } from '../src/model/change.ts';
 import type { HostReaders } from '../src/model/step.ts';
@@ -56,7 +49,7 @@ export const diskImagesChapter = chapter('2', 'Disk images', ({ on, onEach }, la
   for (const guest of guestsWithDisksHere) {
     for (const disk of guest.disks) createDisk(`${disk.name}@${guest.name}`, disk);
   }
-  if (hasContainerGuests(lab)) {
+  if (!lab.guestCapabilities.hasDisks) {
     for (const other of listLabImages(lab).slice(1)) createDisk(`default${other.suffix}`, other);
   }
 
@@ -79,5 +72,5 @@ export const diskImagesChapter = chapter('2', 'Disk images', ({ on, onEach }, la
 function describeContents(lab: LabOnHost, disk: Disk | Image) {
   if (!('install' in disk)) return { bytes: disk.bytes, users: lab.guests };
   // For containers, the image is only a placeholder, whose size may differ from lab.yaml.
-  return { bytes: hasContainerGuests(lab) ? undefined : disk.bytes };
+  return { bytes: lab.guestCapabilities.hasDisks ? disk.bytes : undefined };
 }

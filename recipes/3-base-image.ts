@@ -3,7 +3,7 @@ import {
   waitForInstaller,
   ensureInstallerStarted,
 } from '../src/drivers/hypervisors/xen-xm/install.ts';
-import { hasContainerGuests, listLabImages, type LabOnHost } from '../src/config/lab.ts';
+import { listLabImages, type LabOnHost } from '../src/config/lab.ts';
 import { $ } from '../src/model/change.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { ensureImageInstalled } from '../src/steps/images/install-image.ts';
@@ -28,7 +28,7 @@ export const baseImageChapter = chapter('3', 'Base image', ({ on, inParallel }, 
       host.step('install', ensureInstallerStarted(lab, virtInstall));
       host.step('install-ended', waitForInstaller(lab));
       host.step('install-finished', ensureInstallationRecorded(lab));
-    } else if (!hasContainerGuests(lab)) {
+    } else if (lab.guestCapabilities.hasDisks) {
       // Otherwise, build the OS with mmdebstrap(1) or copy a prebuilt image, including the cluster packages.
       // Containers skip this step because the sandbox provides their root filesystems.
       const domainFile = getBaseDomainFilePath(lab.firstHost, image);

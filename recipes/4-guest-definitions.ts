@@ -1,14 +1,7 @@
 import { ensureUnusedRootfsRemoved, ensureRootfsLinked } from '../src/drivers/hypervisors/container/rootfs.ts';
 import { $ } from '../src/model/change.ts';
 import type { Task } from '../src/model/step.ts';
-import {
-  type Guest,
-  hasContainerGuests,
-  getGuestDiskHost,
-  isDevicePath,
-  type Lab,
-  scopeLabToHost,
-} from '../src/config/lab.ts';
+import { type Guest, getGuestDiskHost, isDevicePath, type Lab, scopeLabToHost } from '../src/config/lab.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { ensureDomainConfigFile } from '../src/steps/domain-file.ts';
 import { ensureFileCreated } from '../src/steps/create-file.ts';
@@ -34,15 +27,15 @@ export const guestDefinitionsChapter = chapter('4', 'Guest definitions', ({ on, 
     // "cp /guests/default.img /guests/molly.img"
     // Not in the cookbook: the disk may be a block device, such as a logical volume.
     const cp = (path: string) => $`cp ${hypervisor.sparseOptions} ${image.path} ${path}`;
-    const baseImage = hasContainerGuests(lab) ? undefined : image.path;
+    const baseImage = lab.guestCapabilities.hasDisks ? image.path : undefined;
     const clone = isDevicePath(disk)
       ? diskHost.step('clone', ensureImageOnBlockDevice(title, { from: image.path, device: disk, uuid }))
       : diskHost.step('clone', ensureFileCreated(title, { path: disk, owner: lab, users: [guest], baseImage }, cp));
 
     // Not in the cookbook: link each container to the root filesystem shared by all containers with that image.
-    const root = hasContainerGuests(lab)
-      ? diskHost.step('system', ensureRootfsLinked(lab, guest), { after: [clone] })
-      : clone;
+    const root = lab.guestCapabilities.hasDisks
+      ? clone
+      : diskHost.step('system', ensureRootfsLinked(lab, guest), { after: [clone] });
 
     // "Edit the two domain configuation files you just created."
     // The config file is written after the disk, so a config file without a disk means that the disk was lost.

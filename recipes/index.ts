@@ -30,8 +30,7 @@ export function buildRecipeChapters(lab: Lab, sandbox: readonly Step[] = []): re
 
   const ready = add(prerequisitesChapter(sandbox, scopeLabToHost(lab)));
   // Keys and images need no network, so a single-host sandbox creates them in parallel with its bridge.
-  const runsInBackground = ({ purpose }: Step) =>
-    purpose === 'network' && lab.machine !== undefined && lab.hosts.length === 1;
+  const runsInBackground = ({ purpose }: Step) => purpose === 'network' && lab.ownsHosts && lab.hosts.length === 1;
   const checked = [...ready.filter((step) => !runsInBackground(step)), ...add(adoptionChapter(ready, lab))];
   const removed = add(removedGuestsChapter(checked, lab));
   const key = add(fencingKeyChapter([...checked, ...removed], lab));

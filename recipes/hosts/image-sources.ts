@@ -5,7 +5,7 @@ import { requireCondition } from '../../src/steps/task.ts';
 
 /** Lists the images that are copied from a file on the host. A sandbox receives such files from the local machine. */
 export function listImageCopies(lab: Lab): readonly { readonly from: string; readonly path: string }[] {
-  if (lab.machine) return [];
+  if (lab.ownsHosts) return [];
   return listLabImages(lab).flatMap(({ install, path }) =>
     install.by === 'copy' && install.from.startsWith('/') ? { from: install.from, path } : [],
   );

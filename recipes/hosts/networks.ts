@@ -33,12 +33,12 @@ export function addHostNetworkSteps(
   host.step('multicast', ensureMulticastForwarded(lab), { after: [bridge, claims] });
 
   // The fence test would also detect a firewall, but only after the whole lab has been built.
-  if (lab.usersHosts && lab.existing.length === 0 && getDrivers(lab).fencing.daemonPid)
+  if (lab.hasSharedHosts && lab.existing.length === 0 && getDrivers(lab).fencing.daemonPid)
     host.step('firewall', requireOpenFirewall(lab), { after: [ready] });
 
   // Sandbox hosts are linked here. User-provided hosts must already be connected.
   if (lab.hosts.length === 1) return;
-  if (lab.usersHosts) host.step('ssh', requireSshToOtherHosts(lab), { after: [tools, bridge] });
+  if (lab.hasSharedHosts) host.step('ssh', requireSshToOtherHosts(lab), { after: [tools, bridge] });
   else host.step('links', ensureHostLinksBridged(lab));
 }
 

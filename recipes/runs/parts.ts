@@ -1,6 +1,6 @@
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { ensureNodesRejoined } from '../../src/drivers/clusters/pacemaker/cluster/rejoin.ts';
-import { chapterIds } from '../../src/model/ids.ts';
+import { chapterIds, hostsChapterId } from '../../src/model/ids.ts';
 import { type Chapter, type Step, listChapterSteps } from '../../src/model/step.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 
@@ -35,7 +35,7 @@ export const selectRestartChapters = (chapters: readonly Chapter[], withResource
  */
 export function buildRejoinSteps(lab: NodesOnlyLab, chapters: readonly Chapter[]): readonly Step[] {
   const isStartupStep = ({ purpose, recipe }: Step) =>
-    purpose === 'faults' || purpose === 'boot' || recipe === 'sandbox' || recipe === '7';
+    purpose === 'faults' || purpose === 'boot' || recipe === hostsChapterId || recipe === '7';
   const startupSteps = listChapterSteps(filterSteps(chapters, isStartupStep));
   const rejoin = chapter('9', '', ({ on }) => on(lab.firstHost.name).step('rejoin', ensureNodesRejoined(lab)));
   return [...startupSteps, ...rejoin(startupSteps).steps];

@@ -6,6 +6,7 @@ import { type Chapter, type Step, listChapterSteps, type Task } from '../../src/
 import { chapter } from '../../src/steps/chapter.ts';
 import { task } from '../../src/steps/task.ts';
 import { partialClusterChapter } from './partial-cluster.ts';
+import { hostsChapterId } from '../../src/model/ids.ts';
 
 /* Functions that extend or select from the full list of chapters that `lab up` runs. */
 
@@ -62,7 +63,7 @@ export function findPrerequisiteChapterIds(
   outstanding: ReadonlyMap<Step, readonly Change[]>,
 ) {
   // From chapter 0, only the state directory and any bridge to be created are needed, from chapter 5 on.
-  const needsHost = selected.some(({ id }) => !['sandbox', '1', '2', '3', '4'].includes(id));
+  const needsHost = selected.some(({ id }) => ![hostsChapterId, '1', '2', '3', '4'].includes(id));
   const preparesHost = (step: Step) =>
     step.purpose === 'directory' ||
     outstanding.get(step)?.some((change) => 'creates' in change && change.creates !== undefined);
@@ -72,7 +73,7 @@ export function findPrerequisiteChapterIds(
 }
 
 /** The chapters that start a stopped sandbox and its fence daemon before a restore. */
-export const preRestoreChapterIds: readonly string[] = ['sandbox', '7'];
+export const preRestoreChapterIds: readonly string[] = [hostsChapterId, '7'];
 
 /**
  * Builds the chapters for `lab up --without`.

@@ -1,4 +1,4 @@
-import { hasContainerGuests, listLabImages } from '../config/lab.ts';
+import { listLabImages } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
 import { parseInterruption } from '../engine/apply.ts';
 import type { UnfinishedRun } from '../engine/journal.ts';
@@ -72,7 +72,7 @@ function createRunFailedError(ended: readonly StepEvent[], chapters: readonly Ch
 
 function collectDryRunFacts({ lab, place, journal }: LabContext): DryRunFacts {
   const guestDisks = lab.guests.flatMap(({ disk, image, disks }) => [{ ...image, path: disk }, ...disks]);
-  const files = hasContainerGuests(lab) ? [] : [...listLabImages(lab), ...lab.disks, ...guestDisks];
+  const files = lab.guestCapabilities.hasDisks ? [...listLabImages(lab), ...lab.disks, ...guestDisks] : [];
   return {
     sizes: new Map(files.map(({ path, bytes = 0 }) => [path, bytes])),
     guests: [...lab.guests, ...lab.leaving.map((guest) => ({ ...guest, memoryMiB: 0 }))],

@@ -1,4 +1,4 @@
-import { getPrimaryGuest, type Guest, hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
+import { getPrimaryGuest, type Guest, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { withExistingLabContext } from '../labs/existing-lab.ts';
 import { listOutOfMemoryGuests } from './diagnosis/diagnose-run.ts';
@@ -310,7 +310,7 @@ async function readGuestWarnings(context: LabContext, readings: readonly GuestRe
   const reachable = lab.guests.filter((_, n) => readings[n]?.isStateKnown && readings[n].guest.system !== 'off');
   const withoutView = reachable.filter((guest) => !readings[lab.guests.indexOf(guest)]?.cluster);
   // A container's host knows of its OOM kills even if the container is unreachable.
-  const readable = hasContainerGuests(lab) && readings.length > 0 ? lab.guests : reachable;
+  const readable = !lab.guestCapabilities.hasOwnKernel && readings.length > 0 ? lab.guests : reachable;
   const on = (name: string) => hosts.host(name);
   const [outOfMemory, stopped] = await Promise.all([
     listOutOfMemoryGuests(context, readable, { on }),

@@ -102,7 +102,7 @@ async function reportOutstandingRestore<T>(context: LabContext, running: Promise
 
 /** Whether the lab exists on stopped hosts, which a dry run cannot inspect. A real run has started them by now. */
 async function isOnStoppedHosts({ lab, hosts, place }: LabContext): Promise<boolean> {
-  if (!place.capabilities.ownsHosts || (await place.isAbsent())) return false;
+  if (!lab.ownsHosts || (await place.isAbsent())) return false;
   return !(await readIfReachable(() => hosts.host(lab.firstHost.name).stat('/')));
 }
 

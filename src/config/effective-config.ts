@@ -1,4 +1,4 @@
-import { type Disk, getHostAddressOrDefault, hasContainerGuests, type Image, type Lab, scopeLabToHost } from './lab.ts';
+import { type Disk, getHostAddressOrDefault, type Image, type Lab, scopeLabToHost } from './lab.ts';
 import type { LabConfig } from './schema/index.ts';
 import { formatBinarySize, MiB } from './sizes.ts';
 
@@ -28,7 +28,7 @@ export function toEffectiveConfig({ config, lab }: LabVersion, networkNames: rea
   const { hypervisor, toolstack, system, image, cluster, dom0Cluster } = lab;
   const networks = lab.networks.map((network, index) => ({ network, name: networkNames[index] ?? `#${index + 1}` }));
   // Containers share a root filesystem that has no fixed size.
-  const size = hasContainerGuests(lab) ? undefined : formatBinarySize(image.bytes);
+  const size = lab.guestCapabilities.hasDisks ? formatBinarySize(image.bytes) : undefined;
   return {
     ...config,
     hypervisor,

@@ -7,7 +7,7 @@ import { isSecretName } from '../model/secret-names.ts';
 /** A fence agent option. */
 export type FenceOptionEntry = readonly [name: string, value: string];
 
-type LabScope = Pick<Lab, 'guests' | 'networks' | 'usersHosts' | 'fencing'>;
+type LabScope = Pick<Lab, 'guests' | 'networks' | 'hasSharedHosts' | 'fencing'>;
 
 /** The fence agent options that specify the device's address (FenceAgentAPI, fence_xvm(8)). */
 const addressOptionPattern = /^(ip|ipaddr|multicast_address)$/;
@@ -24,10 +24,10 @@ export function findFenceOptionAddress([name, value]: FenceOptionEntry): string 
  * Checks whether an address or hostname definitely belongs to the lab. On user-provided hosts only the guests
  * qualify, because other machines share the subnet and the host runs other domains.
  */
-export function isAddressInLab({ guests, networks, usersHosts, fencing }: LabScope, address: string): boolean {
+export function isAddressInLab({ guests, networks, hasSharedHosts, fencing }: LabScope, address: string): boolean {
   if (['localhost', '127.0.0.1', fencing.address].includes(address)) return true;
   if (guests.some((guest) => address === guest.name || address === guest.address)) return true;
-  return !usersHosts && isInLabSubnet({ networks }, address);
+  return !hasSharedHosts && isInLabSubnet({ networks }, address);
 }
 
 /** Whether an address is in the subnet of any of the lab's networks. */

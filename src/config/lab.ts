@@ -6,6 +6,7 @@ import type { ImageInstallMethod } from './schema/image.ts';
 import type { LabSpec, NetworkSpec, LabConfig } from './schema/index.ts';
 import type { YamlSource } from './yaml-source.ts';
 import { advise, labCommand } from '../model/hint.ts';
+import type { GuestCapabilities } from './guest-capabilities.ts';
 
 export type { ImageInstallMethod };
 
@@ -34,10 +35,13 @@ export interface Lab extends Pick<LabSpec, PassThroughKey> {
   readonly firstHost: LabHost;
   /** All hosts, `firstHost` first. */
   readonly hosts: readonly [LabHost, ...LabHost[]];
-  /** Whether the user provides the hosts. lab never installs packages on such hosts. */
-  readonly usersHosts: boolean;
-  /** The machine that runs the sandbox hosts. Undefined if the user provides the hosts. */
+  /** Whether others may use the hosts and their network, so that lab installs no packages and links no hosts. */
+  readonly hasSharedHosts: boolean;
+  /** Whether lab creates the hosts, so that they hold nothing but this lab. */
+  readonly ownsHosts: boolean;
+  /** The machine on which lab creates the hosts, if it does. */
   readonly machine?: SandboxMachine;
+  readonly guestCapabilities: GuestCapabilities;
   /** The guests in lab.yaml order, which is also the order in which node IDs and addresses are assigned. */
   readonly guests: readonly Guest[];
   /** The package sources for the Debian images that lab builds. */
@@ -147,8 +151,6 @@ export interface LabHost {
   readonly hasPrivateBridges?: true;
   /** The prefix of disk device names in the guests: xvda, xvdb … or vda, vdb … */
   readonly disks: 'xvd' | 'vd';
-  /** Whether guests share the host's kernel, in which case they share a directory instead of disks. */
-  readonly sharesKernel?: true;
   /** The host's address in the lab's subnet, from lab.yaml or detected on the host. Undefined if unknown. */
   readonly address?: string;
   /** The default token timeout in milliseconds. */
@@ -359,8 +361,8 @@ export const getHostAddressInNetwork = (
 ): string | undefined => (network === lab.network ? lab.host.address : network.address);
 
 /** Checks whether lab creates a network's bridge. It never does so on a user-provided KVM host. */
-export const isBridgeManaged = ({ usersHosts, firstHost }: Lab, { made }: Network): boolean =>
-  made !== undefined && (!usersHosts || firstHost.hasPrivateBridges === true);
+export const isBridgeManaged = ({ hasSharedHosts, firstHost }: Lab, { made }: Network): boolean =>
+  made !== undefined && (!hasSharedHosts || firstHost.hasPrivateBridges === true);
 
 /** Returns the host's address on a network that lab creates. Defaults to the subnet's first address. */
 export const getHostAddressOrDefault = (lab: Pick<LabOnHost, 'host' | 'network'>, network = lab.network): string =>
@@ -440,6 +442,3 @@ export function getHostByName({ hosts }: Lab, name: string): LabHost {
   const names = hosts.map((candidate) => candidate.name).join(', ');
   throw invalidInput('HOST', `unknown host "${name}"; available hosts: ${names}`);
 }
-
-/** Checks whether the guests are containers, which share the host's kernel. */
-export const hasContainerGuests = ({ firstHost }: Pick<Lab, 'firstHost'>): boolean => firstHost.sharesKernel === true;

@@ -72,7 +72,10 @@ export const resolveMounts = ({ mounts }: LabSpec, source: YamlSource, local: Lo
  * Explains why guests receive copies of the mounted directories. Returns undefined if they mount the directories
  * directly, which only local containers can do.
  */
-export function getMountCopyReason({ firstHost, machine }: Pick<Lab, 'firstHost' | 'machine'>): string | undefined {
-  if (!firstHost.sharesKernel) return 'the guests are VMs';
+export function getMountCopyReason({
+  guestCapabilities,
+  machine,
+}: Pick<Lab, 'guestCapabilities' | 'machine'>): string | undefined {
+  if (guestCapabilities.hasOwnKernel) return `the guests are ${guestCapabilities.noun}s`;
   return machine && !machine.login ? undefined : 'the guests run on a remote machine';
 }

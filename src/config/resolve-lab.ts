@@ -11,6 +11,7 @@ import type { ImageInstallMethod } from './schema/image.ts';
 import type { LabSpec, NetworkSpec } from './schema/index.ts';
 import { isPackageFile } from './setup.ts';
 import { defaultTokenCoefficientMs } from './token-timeout.ts';
+import type { GuestCapabilities } from './guest-capabilities.ts';
 
 /*
  * Fills in everything that lab.yaml leaves unspecified: UUIDs, MAC addresses, IP addresses and device names. The
@@ -47,8 +48,8 @@ export interface DiscoveredLabState {
   readonly hypervisor?: string;
   /** The toolstack installed on the host. `toolstack` in lab.yaml overrides it. */
   readonly toolstack?: string;
-  /** Set if the user provides the hosts, as opposed to lab creating them. */
-  readonly usersHosts?: true;
+  /** See `Lab`. */
+  readonly hasSharedHosts?: true;
   /** Whether one of the user's hosts is a Xen dom0. */
   readonly hasDom0?: boolean;
   /**
@@ -97,6 +98,7 @@ export function resolveLabHosts(
 export function resolveLabFromSpec(
   spec: LabSpec,
   hosts: Lab['hosts'],
+  guestCapabilities: GuestCapabilities,
   untrusted: DiscoveredLabState,
 ): Omit<Lab, 'source' | 'getFile' | 'mounts'> {
   // Guest locations are reported by the hosts. A compromised host could report `local` to make lab modify the local
@@ -105,6 +107,7 @@ export function resolveLabFromSpec(
   const discovered = { ...untrusted, places: new Map(places) };
   const { name, image, annotate, fencing, hypervisor, toolstack, system } = spec;
   const [host] = hosts;
+  const ownsHosts = discovered.machine !== undefined;
   const disks = resolveDisks(spec.disks, host.disks, (disk) => getPathInImageDirectory(image.path, `${disk}.dsk`));
   const { size: bytes, ...imageValues } = image;
   const baseImage: Image = {
@@ -121,7 +124,7 @@ export function resolveLabFromSpec(
     prefix: subnet.prefix,
     bridge: bridge ?? host.bridge ?? getManagedBridgeName(subnet),
     made:
-      host.bridge === undefined && (bridge === undefined || discovered.machine)
+      host.bridge === undefined && (bridge === undefined || ownsHosts)
         ? { internet: internet && !host.hasPrivateBridges }
         : undefined,
   });
@@ -135,12 +138,14 @@ export function resolveLabFromSpec(
     hypervisor,
     toolstack,
     system,
-    usersHosts: discovered.usersHosts === true,
+    hasSharedHosts: discovered.hasSharedHosts === true,
+    ownsHosts,
+    guestCapabilities,
     guests: resolveGuests(spec, hosts, { disks, image: baseImage }, discovered),
     image: baseImage,
     archive: { mirror: spec.mirror, proxy: spec.proxy },
     disks,
-    ...resolveStorage(spec, disks, host),
+    ...resolveStorage(spec, disks, guestCapabilities),
     network,
     networks: [network, ...spec.otherNetworks.map(resolveNetwork)],
     fencing,
@@ -153,17 +158,17 @@ export function resolveLabFromSpec(
 }
 
 /**
- * Resolves shared storage: a host directory for containers, otherwise a GFS2 filesystem. The filesystem defaults to
+ * Resolves shared storage: a host directory for guests without disks, otherwise a GFS2 filesystem. The filesystem defaults to
  * the disk named `shared`, if there is one.
  */
 function resolveStorage(
   { name, storage }: LabSpec,
   disks: readonly Disk[],
-  { sharesKernel }: LabHost,
+  { hasDisks }: GuestCapabilities,
 ): Pick<Lab, 'storage' | 'sharedDirectory'> {
   if (storage === 'none') return {};
   const { disk: diskName = 'shared', directory = '/shared' } = storage ?? {};
-  if (sharesKernel) return { sharedDirectory: directory };
+  if (!hasDisks) return { sharedDirectory: directory };
   const disk = disks.find((candidate) => candidate.name === diskName);
   return disk ? { storage: { disk, directory, table: `${name}:${diskName}` }, sharedDirectory: directory } : {};
 }

@@ -48,9 +48,12 @@ export function applyDriverDefaults(input: LabConfig, hypervisor = pickDefaultHy
     config.fencing.device.some((name) => fencingDrivers[name]?.[config.toolstack]?.usesQuorumDisk);
   // Containers get no default disks, even if lab.yaml spells them out. `validateDriverSupport` rejects other disks.
   const areDefault = Object.entries(config.disks).every(isDefaultDisk);
-  const disks = findHypervisorDriver(config)?.hasContainers && areDefault ? {} : config.disks;
+  const disks = lacksDisks(config) && areDefault ? {} : config.disks;
   return { ...config, system, storage, disks, hasQuorumDisk, cluster: { ...config.cluster, stack } };
 }
+
+const lacksDisks = (lab: Pick<LabSpec, 'hypervisor' | 'toolstack'>): boolean =>
+  findHypervisorDriver(lab)?.guestCapabilities.hasDisks === false;
 
 function isDefaultDisk([name, { size, device, target }]: [string, LabConfig['disks'][string]]): boolean {
   const defaults = DEFAULT_SHARED_DISKS.get(name);
@@ -85,7 +88,7 @@ function findUnsupportedSetting(config: ReturnType<typeof withToolstack>): Unsup
       path: ['fencing', 'device'],
       reason: `fence device "${device}" is not supported with the ${toolstack} toolstack`,
     };
-  const oci = driver.hasContainers ? undefined : findFirstOciKeyPath(config);
+  const oci = driver.guestCapabilities.hasDisks ? findFirstOciKeyPath(config) : undefined;
   return oci ? { path: oci, reason: 'only containers can boot OCI images' } : driver.findUnsupported?.(config);
 }
 
@@ -162,9 +165,7 @@ export function validateDriverSupport(spec: LabSpec, network: LabConfig['network
     ];
   const stackKeyErrors = validateStackSpecificKeys(spec);
   // Containers share a host directory, so the GFS2 rules do not apply.
-  const clusterErrors = cluster.rules(
-    findHypervisorDriver(spec)?.hasContainers ? { ...nodes, storage: 'none' } : nodes,
-  );
+  const clusterErrors = cluster.rules(lacksDisks(spec) ? { ...nodes, storage: 'none' } : nodes);
   return [...stackKeyErrors, ...clusterErrors, ...(assertDriverDefined(systemDrivers[system]).rules?.(spec) ?? [])];
 }
 

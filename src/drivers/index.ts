@@ -1,4 +1,4 @@
-import { type Guest, hasContainerGuests, type Image, type Lab } from '../config/lab.ts';
+import type { Guest, Image, Lab } from '../config/lab.ts';
 import { assertDefined } from '../util/assert-defined.ts';
 import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cmanDriver } from './clusters/cman/index.ts';
@@ -95,7 +95,7 @@ export function getGuestImageSpec(lab: Lab, image: Image) {
   return {
     system: system.image(lab, image, { ...clusterNeeds, packages, modules, offAtBoot }),
     bootFiles: bootFiles?.(image) ?? [],
-    shared: hasContainerGuests(lab) ? getSharedRootfs(image) : undefined,
+    shared: lab.guestCapabilities.hasDisks ? undefined : getSharedRootfs(image),
   };
 }
 

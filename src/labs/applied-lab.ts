@@ -33,7 +33,7 @@ export function resolveAppliedLab(
   if (!source?.trim() || source.trim() === desired.source.trim()) return undefined;
   const { name, directory } = desired;
   // `--hypervisor` may have overridden the copy. A sandbox has already been checked against the desired hypervisor.
-  const hypervisor = session.hypervisor ?? (desired.machine ? desired.hypervisor : session.chosen.lastHypervisor);
+  const hypervisor = session.hypervisor ?? (desired.ownsHosts ? desired.hypervisor : session.chosen.lastHypervisor);
   const found = { hypervisor: desired.hypervisor, ...discovered };
   try {
     const copy = { ...session.chosen, name, source: migrateLabFile(source) };

@@ -77,7 +77,7 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
     // 4. Resolve the lab against the existing guests. They keep their addresses, so logins cannot be set up earlier.
     const digests = await place.inspectHosts(reachable, options);
     // A host that lab has created may be off.
-    const fallback = place.capabilities.ownsHosts ? entry?.source : undefined;
+    const fallback = located.ownsHosts ? entry?.source : undefined;
     const [guests, appliedSource] = await Promise.all([
       readGuestsAndHostAddresses(hosts, located, reachable),
       readAppliedLabFile(hosts.host((reachable[0] ?? located.firstHost).name), located, fallback),

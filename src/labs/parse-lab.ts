@@ -83,20 +83,17 @@ export function createLabResolver(
     const driverErrors = validateDriverSupport(partialSpec, config.network);
     // Stop here, or the remaining rules could suggest settings that the drivers reject.
     if (driverErrors.length > 0) throw toInvalidInputError(source, driverErrors);
-    const hosts = resolveLabHosts(
-      partialSpec,
-      assertDriverDefined(findHypervisorDriver(partialSpec)).host(partialSpec),
-      discovered,
-    );
+    const hypervisor = assertDriverDefined(findHypervisorDriver(partialSpec));
+    const hosts = resolveLabHosts(partialSpec, hypervisor.host(partialSpec), discovered);
     const hostAddresses = hosts.flatMap(({ address }) => address ?? []);
     const spec = assignGuestIdentities({ ...partialSpec, hostAddresses }, existing);
     // `hosts` may be incomplete until the sandbox hosts have been counted.
     const areHostsKnown = discovered.hosts !== undefined || spec.hosts !== undefined;
     const deviceErrors = listFencingDrivers(spec).flatMap(({ rules }) => rules?.(spec, hosts.length) ?? []);
     const errors = [...validateLabSpec(spec, areHostsKnown ? hosts : undefined), ...deviceErrors];
-    if (discovered.usersHosts) errors.push(...validateLanOnUserHosts(spec));
+    if (discovered.hasSharedHosts) errors.push(...validateLanOnUserHosts(spec));
     if (errors.length > 0) throw toInvalidInputError(source, errors);
-    const lab = resolveLabFromSpec(spec, hosts, discovered);
+    const lab = resolveLabFromSpec(spec, hosts, hypervisor.guestCapabilities, discovered);
     registerPublicNames([resolve(file), ...excludedDirectories, ...listLabNames(lab)]);
     const resolvedLabErrors = [...validateFenceOptions(lab), ...validateMounts(spec, lab)];
     if (resolvedLabErrors.length > 0) throw toInvalidInputError(source, resolvedLabErrors);

@@ -162,8 +162,6 @@ export interface RemovalOptions extends ApprovalOptions {
 export interface Capabilities {
   /** Whether the guests have a shell, logs and a network, and run the user's programs. */
   readonly hasRealGuests: boolean;
-  /** Whether lab creates the hosts, so that they hold nothing but this lab. */
-  readonly ownsHosts: boolean;
   /**
    * Gives local programs direct access to every address in the lab.
    * @param hostsPath - the file that replaces /etc/hosts

@@ -15,7 +15,7 @@ export async function readGuestsAndHostAddresses(
 ): Promise<DiscoveredLabState> {
   const addresses = new Map<HostName, string>();
   // When lab creates the hosts or their bridges, it also assigns their addresses.
-  if (lab.machine || lab.network.made)
+  if (lab.ownsHosts || lab.network.made)
     for (const host of lab.hosts) addresses.set(host.name, getHostAddressOrDefault({ ...lab, host }));
   try {
     const [guests] = await Promise.all([

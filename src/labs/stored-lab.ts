@@ -24,8 +24,8 @@ const createPlaceholder = (name: string, { host }: Session): SelectedLab => ({
  * @throws RefusedError if the copy cannot be migrated
  */
 export function loadLabFromHost(name: string, session: Session): Promise<SelectedLab | undefined> {
-  const readCopy = async ({ lab, hosts, place }: LabContext) => {
-    if (place.capabilities.ownsHosts) return undefined;
+  const readCopy = async ({ lab, hosts }: LabContext) => {
+    if (lab.ownsHosts) return undefined;
     const source = decodeText(await hosts.host(lab.firstHost.name).readFile(getHostPaths(lab).lab));
     if (!source) return undefined;
     try {

@@ -1,6 +1,6 @@
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { runChapters } from '../api/run-chapters.ts';
-import { type Lab, hasContainerGuests } from '../config/lab.ts';
+import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { buildJumpProxyCommand } from '../hosts/ssh.ts';
@@ -26,7 +26,7 @@ export function createExistingHostsPlace(lab: Lab, session: Session, connections
   const first = lab.firstHost.name;
   return {
     ...connections,
-    capabilities: { hasRealGuests: true, ownsHosts: false },
+    capabilities: { hasRealGuests: true },
     machines: [first, ...lab.hosts.slice(1).map(({ name }) => name)],
     lockPath: lock,
     creatorPath: `${state}/made-by`,
@@ -38,7 +38,7 @@ export function createExistingHostsPlace(lab: Lab, session: Session, connections
     findPoweredOffHosts: async () => new Map(),
     async inspectHosts(reachable, { locked, changes }) {
       const { assertHost, assertReadable } = getDrivers(lab).hypervisor;
-      const isReadOnly = lab.usersHosts && !locked && !changes;
+      const isReadOnly = lab.hasSharedHosts && !locked && !changes;
       const checks = [assertHost, isReadOnly ? assertReadable : undefined];
       await Promise.all(reachable.flatMap(({ name }) => checks.map(async (check) => check?.(hosts.host(name)))));
       return new Map();
@@ -75,7 +75,7 @@ export function createExistingHostsPlace(lab: Lab, session: Session, connections
 
 /** @throws InvalidInputError if the lab needs hosts that lab creates */
 export function assertNeedsNoSandbox(lab: Lab, session: Session): void {
-  if (hasContainerGuests(lab))
+  if (!lab.guestCapabilities.hasOwnKernel)
     throw invalidInput(
       '--hypervisor',
       'container guests are supported only in a sandbox',

@@ -1,4 +1,4 @@
-import { type Lab, hasContainerGuests } from '../config/lab.ts';
+import type { Lab } from '../config/lab.ts';
 import { buildGuestSshArgs } from '../drivers/guest-login.ts';
 import { HostConnectionPool, type HostRoutes } from '../hosts/connection-pool.ts';
 import type { LabConnections } from '../labs/place.ts';
@@ -14,7 +14,7 @@ export function createLabConnections(routes: HostRoutes, lab: Lab, { observe }: 
   // A guest that has lost its address never responds, and ssh would wait for a minute. A container's sshd is never
   // that slow, so use a shorter timeout.
   const seconds = Math.min(60, Math.max(20, 2 * lab.guests.length));
-  const options = buildGuestSshArgs(lab, hasContainerGuests(lab) ? { ConnectTimeout: String(seconds) } : {});
+  const options = buildGuestSshArgs(lab, lab.guestCapabilities.mayStall ? {} : { ConnectTimeout: String(seconds) });
   const jumpHosts = lab.hosts.map((host) => host.name);
   return {
     hosts,

@@ -68,7 +68,7 @@ lab {
   test('is rendered for two nodes', () => expect(renderTestCorosyncConf(lolcats)).toBe(expected));
 
   test('for containers lets corosync start with small socket buffers', () => {
-    expect(renderTestCorosyncConf({ ...lolcats, sharesKernel: true })).toContain(
+    expect(renderTestCorosyncConf({ ...lolcats, hasContainers: true })).toContain(
       'system {\n    allow_knet_handle_fallback: yes\n}',
     );
   });

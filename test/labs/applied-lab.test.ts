@@ -4,7 +4,7 @@ import { parseLab } from '../../src/labs/parse-lab.ts';
 import { getLocalMachine } from '../../src/places/sandbox/machines.ts';
 import { places } from '../../src/places/index.ts';
 
-const desired = { ...parseLab('{}', 'lab.yaml'), machine: { ...getLocalMachine(), name: 'server' } };
+const desired = { ...parseLab('{}', 'lab.yaml'), ownsHosts: true, machine: { ...getLocalMachine(), name: 'server' } };
 const resolveCopy = (copy: string) =>
   resolveAppliedLab({ places, chosen: { source: desired.source } }, copy, desired, {});
 

@@ -11,7 +11,7 @@ import {
 import { createStepReaders } from '../../engine/readers.ts';
 import { type LabError, NotReadyError, RefusedError, UnreachableError } from '../../model/errors.ts';
 import type { Evidence, Step, HostReaders, Task } from '../../model/step.ts';
-import { hasContainerGuests, type Lab, scopeLabToHost } from '../../config/lab.ts';
+import { type Lab, scopeLabToHost } from '../../config/lab.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import type { StallOptions } from '../../engine/stalls.ts';
 import type { HostName } from '../../model/host.ts';
@@ -88,7 +88,7 @@ export function createStallOptions(context: Pick<LabContext, 'lab' | 'hosts'>, m
     mayRerunSteps,
     // Containers boot within seconds and can be queried for their boot state. Diagnosis takes longer with more
     // guests.
-    thresholdMs: hasContainerGuests(lab) ? Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)) : 60_000,
+    thresholdMs: lab.guestCapabilities.mayStall ? 60_000 : Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)),
     async findPermanentCause(step) {
       // The doctor cannot diagnose waits that involve no guest, such as waiting for an installer.
       if (!involvesGuest(lab, step)) return undefined;

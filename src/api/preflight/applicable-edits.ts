@@ -103,7 +103,7 @@ function createRestartError(edits: readonly string[]): RestartRequiredError {
 function createRebuildError({ session, lab, place }: LabContext, edits: readonly string[]): RefusedError {
   // `lab destroy` forgets the options that the lab was created with, so the next `lab up` must repeat them.
   const { host, name } = session.chosen;
-  const { ownsHosts } = place.capabilities;
+  const { ownsHosts } = lab;
   const hypervisor = ownsHosts && !lab.getFile().config.hypervisor ? lab.hypervisor : session.hypervisor;
   const hosts = ownsHosts && lab.hosts.length > 1 ? lab.hosts.length : undefined;
   const file = session.name === undefined ? session.file : session.chosen.file;

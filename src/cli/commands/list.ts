@@ -9,6 +9,7 @@ import { createTerminalSession } from '../session.ts';
 import { printMessage } from '../layout.ts';
 import { advise, labUp } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
+import { vmCapabilities } from '../../config/guest-capabilities.ts';
 
 export const command = new Command()
   .addHelpText(
@@ -39,7 +40,7 @@ function formatLabTable(labs: readonly ListedLab[]): readonly string[] {
   const rows = labs.map((lab) => {
     const { name, state, guests, hypervisor, owner, disk } = lab;
     const host = lab.simulated ? 'simulated (--cookbook)' : lab.host;
-    const kind = findDefaultToolstackDriver(hypervisor)?.hasContainers ? 'container' : 'VM';
+    const kind = (findDefaultToolstackDriver(hypervisor)?.guestCapabilities ?? vmCapabilities).noun;
     return [
       name,
       state,

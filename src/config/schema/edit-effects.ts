@@ -1,6 +1,6 @@
 /* eslint-disable no-restricted-syntax -- these rules describe lab.yaml values, and config/ cannot import drivers */
 import { isDeepStrictEqual } from 'node:util';
-import { type Guest, hasContainerGuests, type Lab } from '../lab.ts';
+import type { Guest, Lab } from '../lab.ts';
 
 /** What it takes to apply an edit to an existing lab. A `separate-lab` key identifies the lab, so it has no edits. */
 export type EditEffect = 'in-place' | 'restart' | 'rebuild' | 'separate-lab';
@@ -77,7 +77,7 @@ const sharedStorage: EditRule = {
       applies: ({ applied, desired }) =>
         !desired.sharedDirectory || (!applied.storage && desired.storage !== undefined),
     },
-    { effect: 'restart', condition: 'for containers', applies: ({ desired }) => hasContainerGuests(desired) },
+    { effect: 'restart', condition: 'for containers', applies: ({ desired }) => !desired.guestCapabilities.hasDisks },
   ],
 };
 

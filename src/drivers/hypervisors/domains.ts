@@ -1,6 +1,6 @@
 import { guestsReachableCheck, detectAddressConflict } from '../checks/addresses.ts';
 import { formatFixHint } from '../checks/check.ts';
-import { type Guest, hasContainerGuests, type Lab, type LabOnHost, scopeLabToHost } from '../../config/lab.ts';
+import { type Guest, type Lab, type LabOnHost, scopeLabToHost } from '../../config/lab.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { assertNoUnfinishedSave } from '../../facts/unfinished-save.ts';
 import { command, wait } from '../../model/change.ts';
@@ -142,7 +142,7 @@ function ensureDomainStopped(
   );
   const lastResort = command(powerOff, { notice: `${name} did not shut down in time and was powered off` });
   const waitPolicy = options?.mayPowerOff
-    ? { timeoutMs: hasContainerGuests(lab) ? 8000 : 40_000, hint, lastResort }
+    ? { timeoutMs: lab.guestCapabilities.mayStall ? 40_000 : 8000, hint, lastResort }
     : { timeoutMs: 180_000, hint };
   return task({ title: `Stop ${name}`, waitPolicy }, async ({ host }) => {
     const [state, owner] = await Promise.all([readState(host, guest), tool.readOwner(host, guest)]);

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { DiskSpec } from '../../formats/disk-spec.ts';
 import type { DomainFacts } from '../../formats/domain-facts.ts';
 import type { DomainXmlEdits } from '../../formats/domain-xml.ts';
-import { type Disk, type Guest, hasContainerGuests, type Lab } from '../../config/lab.ts';
+import type { Disk, Guest, Lab } from '../../config/lab.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { listGuestDataDisks } from '../../config/nodes.ts';
 import { UnmanagedObjectError } from '../../model/errors.ts';
@@ -30,7 +30,7 @@ function listDiskSpecs(lab: Lab, guest: Guest): readonly DiskSpec[] {
     { path: guest.disk, device: `${prefix}a`, serial: rootSerial },
     ...dataDisks.map((disk) => ({ ...disk, shared: lab.disks.includes(disk), serial: getSerial(disk) })),
   ];
-  const hasSerials = prefix === 'vd' && !hasContainerGuests(lab);
+  const hasSerials = prefix === 'vd' && lab.guestCapabilities.hasDisks;
   return hasSerials ? disks : disks.map((disk) => ({ ...disk, serial: undefined }));
 }
 

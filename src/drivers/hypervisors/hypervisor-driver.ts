@@ -14,6 +14,7 @@ import type { BootReport } from '../checks/addresses.ts';
 import type { DomainEditOptions } from '../../formats/domain-file.ts';
 import type { buildGuestHardware } from './hardware.ts';
 import type { Hint } from '../../model/hint.ts';
+import type { GuestCapabilities } from '../../config/guest-capabilities.ts';
 
 /** How QEMU runs guest CPUs: with KVM, or with much slower software emulation. */
 export type Accelerator = 'kvm' | 'emulation';
@@ -41,6 +42,7 @@ export interface UnsupportedSetting {
 export interface HypervisorDriver {
   /** Returns the host's defaults: its name, directories and SSH key type. */
   host(lab: { readonly name: string; readonly image: { readonly path: string } }): LabHost;
+  readonly guestCapabilities: GuestCapabilities;
   /**
    * What lab creates if the machine cannot run this hypervisor directly: a sandbox host (`host`) or a VM inside
    * one (`vm`). Omitted if neither works.
@@ -90,8 +92,6 @@ export interface HypervisorDriver {
 
   /** The kernel modules that a guest needs for its disks and NIC. Empty for containers, which have no kernel. */
   readonly modules: readonly string[];
-  /** Set if the guests share the host's kernel and have no disks. */
-  readonly hasContainers?: true;
   /** Provides access to a stopped guest's files. Omitted if they are in its disk image. */
   getGuestDisk?(guest: Guest): OfflineGuestDisk;
   /** Options that make the host's cp(1) create a cheap, sparse copy. */

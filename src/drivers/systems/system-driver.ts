@@ -2,7 +2,7 @@ import { renderMarkerLine } from '../../formats/ownership-marker.ts';
 import { getHostPaths } from '../../config/paths.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
-import { type Guest, hasContainerGuests, type Image, type Lab } from '../../config/lab.ts';
+import type { Guest, Image, Lab } from '../../config/lab.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
 import type { DebianImageSpec } from '../../steps/images/debian-image.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
@@ -76,7 +76,7 @@ export const kernelDependentUnits = [
  * @param network - an index into `lab.networks`
  */
 export function listStaticNeighbours(lab: Lab, guest: Guest, network: number) {
-  if (!hasContainerGuests(lab) || lab.guests.length <= largeClusterThreshold) return [];
+  if (lab.guestCapabilities.hasOwnKernel || lab.guests.length <= largeClusterThreshold) return [];
   return lab.guests
     .filter(({ name }) => name !== guest.name)
     .flatMap((other) => listGuestNics(lab, other)[network] ?? []);
@@ -169,5 +169,5 @@ export const buildSystemdIdentityFiles = (
   ...buildGuestLoginFiles(lab, guest, ['rsa', 'ecdsa']),
   ...keys,
   ...(guest.cluster ? buildInterGuestSshFiles(lab) : []),
-  ...(hasContainerGuests(lab) ? [] : buildAutologinFiles(lab)),
+  ...(lab.guestCapabilities.hasOwnKernel ? buildAutologinFiles(lab) : []),
 ];

@@ -2,7 +2,6 @@ import { listProbedEndpoints, listSelectedServices, listSelectedFaultScenarios }
 import type { CheckRun, SelectedResource } from './check-run.ts';
 import { listScenarioNames, agentScenarios } from './scenarios/all.ts';
 import { agentScenarioGroupName } from '../history/scenario-names.ts';
-import { hasContainerGuests } from '../../config/lab.ts';
 import type { TimedRequest } from '../history/requests.ts';
 import { getDurationMs } from '../../util/time-span.ts';
 
@@ -54,7 +53,7 @@ function reportUnselectedScenarios(run: CheckRun): void {
 /** Reports the limits of the measurement that the scenarios have shown. */
 function reportMeasurementGaps(run: CheckRun): void {
   const histories = run.shared.finished.flatMap(({ record }) => record.histories ?? []);
-  if (hasContainerGuests(run.tested.context.lab) && run.isSelected('power'))
+  if (!run.tested.context.lab.guestCapabilities.hasOwnKernel && run.isSelected('power'))
     run.addGap(
       'loss of unsynced data',
       'a container keeps its page cache when it loses power; to test this, use VMs (hypervisor: kvm in lab.yaml)',

@@ -14,7 +14,7 @@ import { assertLabOwnership } from '../../api/run-chapters.ts';
 import { awaitWithProgress } from '../../labs/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
 import { assertLabExists } from '../../labs/lab-not-found.ts';
-import { hasContainerGuests, type Lab } from '../../config/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { type LabContext, assertRealGuests } from '../../labs/context.ts';
 import { advise, labCommand, labUp } from '../../model/hint.ts';
 
@@ -56,7 +56,7 @@ const defaultDurationMs = 600_000;
  * @throws UnmanagedObjectError if an unmanaged domain has the same name as a targeted guest
  */
 async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: readonly string[]): Promise<void> {
-  if (place.capabilities.ownsHosts) return;
+  if (lab.ownsHosts) return;
   const { readState, readOwner } = getDrivers(lab).hypervisor;
   const names = args.flatMap((word) => word.split(','));
   for (const guest of lab.guests.filter(({ name }) => names.includes(name))) {
@@ -108,7 +108,7 @@ export async function injectFault(
   // Unit names cannot contain commas, so the ID for molly,frederick includes only molly.
   const id = [name, ...args.slice(0, fault.idArgCount ?? 1)].join('-').replace(/,.*/, '').replace('@', '_');
   const instance = isResourceFault(fault) ? await readActiveInstance(context, args[0] ?? '') : undefined;
-  if (fault.requiresVm && hasContainerGuests(lab))
+  if (fault.requiresVm && !lab.guestCapabilities.hasOwnKernel)
     throw invalidInput(
       `lab fault ${name}`,
       'this fault requires VMs, because containers have no kernel or disks of their own',
@@ -149,7 +149,7 @@ const isMissingKvm = (lab: Lab, { requires }: Fault) =>
 
 /** Returns the reason that `lab check` and `lab fault random` cannot use a fault in this lab, if any. */
 export function findUnmetFaultRequirement(lab: Lab, fault: Fault): string | undefined {
-  if (fault.requiresVm && hasContainerGuests(lab)) return 'requires VMs';
+  if (fault.requiresVm && !lab.guestCapabilities.hasOwnKernel) return 'requires VMs';
   if (isMissingKvm(lab, fault)) return 'requires a KVM host';
   // After a kernel panic, only fencing brings the guest back.
   const needsPacemaker =

@@ -1,4 +1,3 @@
-import { hasContainerGuests } from '../../config/lab.ts';
 import type { ScriptResult, GuestScriptRunner } from '../clusters/inspection.ts';
 import { PersistentShell } from '../../hosts/shell.ts';
 import { CommandHungError, UnreachableError } from '../../model/errors.ts';
@@ -13,7 +12,7 @@ const baseTimeoutMs = 30_000;
  */
 export async function getObserverTimeoutScale(context: LabContext): Promise<number> {
   const scale = await context.timeoutScale();
-  return hasContainerGuests(context.lab) ? Math.max(1, scale / 3) : scale;
+  return context.lab.guestCapabilities.mayStall ? scale : Math.max(1, scale / 3);
 }
 
 /** The observer's private shell on a guest or host. If it hangs, it does not block any other reads. */

@@ -1,5 +1,4 @@
-import { canSnapshot, restoreWithoutPrompt } from '../../api/snapshot.ts';
-import { hasContainerGuests } from '../../config/lab.ts';
+import { canSnapshot, restoreWithoutPrompt, getSnapshotDriver } from '../../api/snapshot.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import type { ClusterUnderTest } from '../observer/cluster-under-test.ts';
@@ -19,8 +18,7 @@ const interruptedWaitMs = 15_000;
 const maxSteadyAfterPauseMs = 15_000;
 
 /** Checks whether the lab can be snapshotted and restored without prompting. */
-export const canCreateCheckpoint = (context: LabContext): boolean =>
-  context.place.capabilities.ownsHosts && canSnapshot(context);
+export const canCreateCheckpoint = (context: LabContext): boolean => context.lab.ownsHosts && canSnapshot(context);
 
 /**
  * Snapshots a sandbox in its current state, including any manual changes.
@@ -78,7 +76,7 @@ export class LabCheckpoint {
    * @throws LabError, InterruptedError
    */
   async awaitRecoveryFromPause(): Promise<void> {
-    if (!this.#isHealthy || !hasContainerGuests(this.#tested.context.lab)) return;
+    if (!this.#isHealthy || this.#tested.context.lab.guestCapabilities.hasOwnKernel) return;
     const recorder = new HistoryRecorder(this.#tested);
     const steadyMs = Math.min(2 * this.#pausedMs, maxSteadyAfterPauseMs);
     if (await recorder.waitUntilHealthy({ steadyMs })) await clearNewFailures(this.#tested, recorder);
@@ -109,7 +107,7 @@ export class LabCheckpoint {
     if (!hasRecovered) {
       await recorder.collectEvidence();
       const { message } = summarizeHistory(recorder.history);
-      const reboot = hasContainerGuests(context.lab) ? ', which rebooted its guests' : '';
+      const reboot = getSnapshotDriver(context).boots ? ', which rebooted its guests' : '';
       throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored${reboot}: ${message}`);
     }
     // Containers boot from a snapshot as if after a crash, so a database may fail its first probe.

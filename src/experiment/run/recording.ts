@@ -28,7 +28,6 @@ import { buildJournalArgv } from '../observer/logs/journal-command.ts';
 import versionsScript from './versions.sh';
 import { savedCibArgv, collectDiagnosticFiles } from '../observer/logs/logs.ts';
 import { registerCibSecrets } from '../../formats/xml.ts';
-import { hasContainerGuests } from '../../config/lab.ts';
 import { renderSharedLabFile } from '../report/lab-file.ts';
 import type { LabContext } from '../../labs/context.ts';
 
@@ -171,7 +170,8 @@ async function readVersions(context: LabContext): Promise<readonly string[]> {
     ? (versionsCache.get(hosts) ?? (await queryAnyNode(context, query)))
     : undefined;
   versionsCache.set(hosts, text);
-  const guests = hasContainerGuests(lab) ? 'container guests' : `${lab.hypervisor} VMs`;
+  const { noun } = lab.guestCapabilities;
+  const guests = lab.hypervisor === noun ? `${noun} guests` : `${lab.hypervisor} ${noun}s`;
   return [`lab ${version}`, guests, ...(text?.trim().split('\n') ?? [])];
 }
 

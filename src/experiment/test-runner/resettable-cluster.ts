@@ -7,17 +7,11 @@ import {
   restoreWithoutPrompt,
   restoreSnapshot,
   saveSnapshot,
+  getSnapshotDriver,
 } from '../../api/snapshot.ts';
 import { stopLab } from '../../api/down.ts';
 import { provisionLab } from '../../api/up.ts';
-import {
-  hasContainerGuests,
-  hasExecutableBit,
-  type Lab,
-  type LocalDirectory,
-  type LocalFile,
-  type GuestSetup,
-} from '../../config/lab.ts';
+import { hasExecutableBit, type Lab, type LocalDirectory, type LocalFile, type GuestSetup } from '../../config/lab.ts';
 import { type OciDigestMap, listOciSources, applyOciDigests } from '../../config/oci.ts';
 import { openLabContext, withLabContext } from '../../labs/open.ts';
 import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
@@ -253,7 +247,7 @@ export async function startAndSnapshotCluster(session: Session, snapshot: string
       return restart('a configuration change cannot be applied while the guests are running');
     });
     // Restart VMs before saving them, or the snapshot would keep outdated programs in memory.
-    if (!hasContainerGuests(lab) && mayRunOldPrograms(lab, steps))
+    if (lab.guestCapabilities.hasOwnKernel && mayRunOldPrograms(lab, steps))
       await restart('processes in the guests may still be using old versions of files that have changed');
   };
   const throwStartError = rethrowAsStartError(session);
@@ -263,9 +257,8 @@ export async function startAndSnapshotCluster(session: Session, snapshot: string
       rethrowAsStartError(session, 'could not snapshot the cluster, so no tests were run'),
     );
     // If the snapshot already existed, restoring it failed earlier. Retry, since `lab up` may have fixed the cause.
-    // Always restore containers: they boot on every restore, so the first test would otherwise differ from the
-    // rest.
-    if (existed || hasContainerGuests(context.lab))
+    // Always restore guests that boot on every restore, or the first test would differ from the rest.
+    if (existed || getSnapshotDriver(context).boots)
       await restoreWithVerboseRetry(context, snapshot).catch(throwStartError);
   });
 }

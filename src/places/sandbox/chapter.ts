@@ -1,5 +1,5 @@
 import { listRequiredHostPackages } from '../../../recipes/0-prerequisites.ts';
-import { type Image, type Lab, hasContainerGuests, listLabImages } from '../../config/lab.ts';
+import { type Image, type Lab, listLabImages } from '../../config/lab.ts';
 import { getGuestImageSpec } from '../../drivers/index.ts';
 import type { Chapter } from '../../model/step.ts';
 import { getDebianPackageName } from '../../steps/package-names.ts';
@@ -29,7 +29,7 @@ export function resolveGuestImage(lab: Lab, image: Image): GuestImageSpec {
 
 /** Lists the images that a sandbox needs. For containers, these are the distinct root filesystems in use. */
 function listGuestImages(lab: Lab): readonly GuestImageSpec[] {
-  if (!hasContainerGuests(lab)) return listLabImages(lab).map((image) => resolveGuestImage(lab, image));
+  if (lab.guestCapabilities.hasDisks) return listLabImages(lab).map((image) => resolveGuestImage(lab, image));
   const used = listLabImages({ ...lab, image: assertDefined(lab.guests[0], 'the first guest').image });
   const all = used.map((image) => resolveGuestImage(lab, image));
   return [...new Map(all.map((guestImage) => [guestImage.shared?.directory, guestImage])).values()];

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path/posix';
-import { type Lab, hasContainerGuests, listLabImages } from '../../config/lab.ts';
+import { type Lab, listLabImages } from '../../config/lab.ts';
 import type { FutureHostSimulator } from '../../engine/plan.ts';
 import type { FileReader, FileStat, Host, HostName, HostReader } from '../../model/host.ts';
 import { typicalRootfsBytes } from '../../steps/images/debian-image.ts';
@@ -14,7 +14,7 @@ const freshHostOutput: Readonly<Record<string, string>> = {
 /** Simulates freshly booted sandbox hosts so that a dry run can plan the changes to them. */
 export function simulateFreshSandbox(lab: Lab, hasKvm: boolean): FutureHostSimulator {
   // virt-install images and the containers' empty images are created only after the sandbox's first boot.
-  const built = (hasContainerGuests(lab) ? [] : listLabImages(lab)).filter(
+  const built = (lab.guestCapabilities.hasDisks ? listLabImages(lab) : []).filter(
     ({ install }) => install.by !== 'virtInstall',
   );
   const images = new Map(built.map(({ path, bytes }) => [path, bytes]));

@@ -1,4 +1,4 @@
-import { hasContainerGuests, listLabImages, type Lab } from '../../config/lab.ts';
+import { listLabImages, type Lab } from '../../config/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import { diagnoseKvmAccess } from '../../steps/kvm-access.ts';
 import { isSandboxPartlyDeleted, listSandboxHosts } from './host/paths.ts';
@@ -26,8 +26,8 @@ export async function assertSandboxCanStart(session: Session, lab: Lab, hosts: H
     );
   const containerCommand = labCommand('up', '--hypervisor', 'container');
   const vms = { containerCommand: canRunInContainers(lab) ? containerCommand : undefined };
-  await assertSupportedCpu(machine, hasContainerGuests(lab) ? undefined : vms);
-  const noKvm = hasContainerGuests(lab) ? undefined : await diagnoseKvmAccess(machine);
+  await assertSupportedCpu(machine, lab.guestCapabilities.hasOwnKernel ? vms : undefined);
+  const noKvm = lab.guestCapabilities.hasOwnKernel ? await diagnoseKvmAccess(machine) : undefined;
   if (noKvm) {
     const restart = chainCommands(labCommand('sandbox', 'down'), labUp);
     const lines = [
@@ -47,5 +47,5 @@ export async function assertSandboxCanStart(session: Session, lab: Lab, hosts: H
 
 /** @throws UnsuitableMachineError if the per-user limits are too low for whatever has yet to start */
 export async function assertSandboxWithinLimits(lab: Lab, hosts: HostPool): Promise<void> {
-  await assertUserLimits(hosts, getOuterSandboxLab(lab), hasContainerGuests(lab) ? lab.guests : []);
+  await assertUserLimits(hosts, getOuterSandboxLab(lab), lab.guestCapabilities.hasOwnKernel ? [] : lab.guests);
 }

@@ -24,5 +24,6 @@ cluster: { stack: none }
     memoryMiB: getXenVmMemoryMiB(lab),
   }));
   // List the dom0 in `existing` because kvm/snapshots.ts rejects a lab with a missing guest.
-  return { ...outer, guests, machine: lab.machine, archive: lab.archive, existing: [lab.firstHost.name] };
+  const { machine, ownsHosts, archive } = lab;
+  return { ...outer, guests, machine, ownsHosts, archive, existing: [lab.firstHost.name] };
 }

@@ -83,7 +83,6 @@ function getCapabilities(lab: Lab, hosts: HostPool): Capabilities {
   const { machine } = sandboxHosts[0];
   return {
     hasRealGuests: true,
-    ownsHosts: true,
     // With Xen, the guests' network is inside the dom0.
     joinNetwork: getDrivers(lab).hypervisor.sandbox === 'host' ? joinSandboxNetwork : undefined,
     workers: machine.login ? undefined : createWorkerSupport(lab, hosts),

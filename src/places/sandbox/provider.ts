@@ -1,4 +1,4 @@
-import { hasContainerGuests, type Lab, type SandboxMachine } from '../../config/lab.ts';
+import type { Lab, SandboxMachine } from '../../config/lab.ts';
 import { toInvalidInputError } from '../../config/config-errors.ts';
 import { getDrivers, getDefaultHypervisorName } from '../../drivers/index.ts';
 import type { HostChannel } from '../../hosts/channel.ts';
@@ -67,7 +67,8 @@ export const sandboxProvider: PlaceProvider = {
     // The hypervisor cannot be inferred from a partially deleted lab.
     if (isRemnant) return { machine, hosts: count, hypervisor: lastHypervisor, unreachableHosts: new Map() };
     // If a run stopped before copying the images, the sandbox can still use KVM or Xen, but not container layers.
-    const isHypervisorFixed = existingHypervisor !== undefined || (count !== undefined && hasContainerGuests(lab));
+    const isHypervisorFixed =
+      existingHypervisor !== undefined || (count !== undefined && !lab.guestCapabilities.hasDisks);
     const hypervisor = existingHypervisor ?? (isHypervisorFixed ? getDefaultHypervisorName(false) : lastHypervisor);
     return {
       machine,

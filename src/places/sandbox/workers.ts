@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs';
-import { type Lab, hasContainerGuests } from '../../config/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { getHostPaths } from '../../config/paths.ts';
 import type { WorkerSupport } from '../../labs/place.ts';
 import type { Host, HostPool } from '../../model/host.ts';
@@ -44,7 +44,7 @@ export function createWorkerSupport(lab: Lab, hosts: HostPool): WorkerSupport {
       const directory = getWorkerSandboxPaths(lab.name, sandbox, name).state;
       return { stateHome: getWorkerStateHome(sandbox, name), directory, killArgv: sh(killWorkerScript, directory) };
     },
-    cloning: hasContainerGuests(lab) && lab.hosts.length === 1 ? cloning : undefined,
+    cloning: !lab.guestCapabilities.hasDisks && lab.hosts.length === 1 ? cloning : undefined,
   };
 }
 

@@ -28,7 +28,7 @@ function getSimulatorDirectory({ firstHost: host }: Lab): string {
 }
 
 /** No sandbox has xm, so a simulated xm dom0 gets the same checks as the user's own. */
-const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { usersHosts: true as const } : {});
+const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { hasSharedHosts: true as const } : {});
 
 /** Provides a simulated host whose state is stored in a directory: `--host simulated:DIR`. */
 export const simulatorProvider: PlaceProvider = {
@@ -53,7 +53,7 @@ export const simulatorProvider: PlaceProvider = {
     const connections = await openSimulatedHosts(getSimulatorDirectory(lab), lab, session.observe);
     return {
       ...createExistingHostsPlace(lab, session, connections),
-      capabilities: { hasRealGuests: false, ownsHosts: false },
+      capabilities: { hasRealGuests: false },
       timeoutScale: async () => 1,
       // Simulated time advances with each read, so there is no need to sleep between polls.
       pause: 1,

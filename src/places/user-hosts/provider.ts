@@ -40,7 +40,7 @@ export const userHostsProvider: PlaceProvider = {
     const [error] = unreachableHosts.values();
     if (error && found.length === 0) throw error;
     return {
-      usersHosts: true,
+      hasSharedHosts: true,
       hypervisor: getDefaultHypervisorName(found[0]?.isDom0 === true),
       toolstack: found[0]?.toolstack,
       hasDom0: found.some(({ isDom0 }) => isDom0),

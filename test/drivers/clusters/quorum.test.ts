@@ -74,8 +74,11 @@ describe('lab up waits until corosync is quorate with every guest’s vote', () 
 });
 
 describe('the wait for quorum', () => {
-  const createTask = (sharesKernel: boolean, guests: string) =>
-    waitForQuorum('a', { firstHost: { sharesKernel }, guests: createGuests(guests) } as unknown as Lab);
+  const createTask = (hasContainers: boolean, guests: string) =>
+    waitForQuorum('a', {
+      guestCapabilities: { mayStall: !hasContainers },
+      guests: createGuests(guests),
+    } as unknown as Lab);
 
   /** Pacemaker is running on the guests with a capital letter. */
   function fakeReaders(quorumStatus: string): HostReaders {
@@ -94,8 +97,8 @@ describe('the wait for quorum', () => {
     ['applies to a large cluster of containers', true, 'abcdefghi', true],
     ['applies to a container that joins a running cluster', true, 'aB', true],
     ['is skipped by a few containers that start together', true, 'ab', false],
-  ])('%s', async (_, sharesKernel, guests, waits) => {
-    const task = createTask(sharesKernel, guests);
+  ])('%s', async (_, hasContainers, guests, waits) => {
+    const task = createTask(hasContainers, guests);
 
     expect(await task.plan(fakeReaders('Quorate: No'))).toMatchObject(
       waits ? [{ is: 'wait', message: 'wait: not quorate' }] : [],
@@ -103,11 +106,11 @@ describe('the wait for quorum', () => {
     expect(await task.plan(fakeReaders('Quorate: Yes\nTotal votes: 9'))).toEqual([]);
   });
 
-  test.each([false, true])('times out with the quorum status (containers: %s)', async (sharesKernel) => {
-    const { title, waitPolicy } = createTask(sharesKernel, 'ab');
+  test.each([false, true])('times out with the quorum status (containers: %s)', async (hasContainers) => {
+    const { title, waitPolicy } = createTask(hasContainers, 'ab');
 
     expect(title).toContain('quorum');
-    expect(waitPolicy).toMatchObject({ timeoutMs: 90_000, ...(sharesKernel && { startsSlowly: true }) });
+    expect(waitPolicy).toMatchObject({ timeoutMs: 90_000, ...(hasContainers && { startsSlowly: true }) });
     expect(await waitPolicy?.diagnose?.(fakeReaders('Quorate: No'))).toEqual([
       'a# corosync-quorumtool -s',
       '  Quorate: No',

@@ -43,7 +43,7 @@ test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: str
   },
 );
 
-const usualPause = { sharesKernel: true, wasHealthy: true, recovers: true, before: [], after: ['db'] };
+const usualPause = { hasOwnKernel: false, wasHealthy: true, recovers: true, before: [], after: ['db'] };
 
 test.for([
   { ...usualPause, when: 'a resource failed', waits: true, clears: true },
@@ -51,7 +51,7 @@ test.for([
   { ...usualPause, when: 'a failure predates the run', before: ['db'], waits: true, clears: false },
   { ...usualPause, when: 'the cluster does not recover', recovers: false, waits: true, clears: false },
   { ...usualPause, when: 'the cluster was unhealthy', wasHealthy: false, waits: false, clears: false },
-  { ...usualPause, when: 'the guests are VMs', sharesKernel: false, waits: false, clears: false },
+  { ...usualPause, when: 'the guests are VMs', hasOwnKernel: true, waits: false, clears: false },
 ])('after the pause, if $when, lab waits: $waits, and clears failures: $clears', async (given) => {
   onTestFinished(() => void vi.restoreAllMocks());
   const wait = vi.spyOn(HistoryRecorder.prototype, 'waitUntilHealthy').mockResolvedValue(given.recovers);
@@ -59,7 +59,7 @@ test.for([
   vi.spyOn(HistoryRecorder.prototype, 'lastSample', 'get').mockReturnValue(sample);
   const run = vi.fn(() => Promise.resolve({ ending: 'exited', code: 0, stdout: '', stderr: '' }));
   const tested = {
-    context: { lab: { firstHost: { sharesKernel: given.sharesKernel }, cluster: {} } },
+    context: { lab: { guestCapabilities: { hasOwnKernel: given.hasOwnKernel }, cluster: {} } },
     inspection: { cleanUp: ['crm_resource', '--cleanup'] },
     initialView: { failed: given.before },
     observer: { addresses: [], endpoints: [] },

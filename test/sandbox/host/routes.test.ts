@@ -75,5 +75,5 @@ test('a lan value that cannot be enforced is rejected', () => {
     'lan: cannot be enabled with Xen',
   );
   const resolveLab = createResolver(yaml('network: {lan: false}'), 'lab.yaml');
-  expect(() => resolveLab({ usersHosts: true })).toThrow(/^lab\.yaml:3:16: .* only in a sandbox/);
+  expect(() => resolveLab({ hasSharedHosts: true })).toThrow(/^lab\.yaml:3:16: .* only in a sandbox/);
 });

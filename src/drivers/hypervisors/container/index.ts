@@ -90,8 +90,8 @@ export const containerDriver: HypervisorDriver = {
     ...baseDriver.host(spec),
     token: 3000,
     perFurtherNode: 200,
-    sharesKernel: true,
   }),
+  guestCapabilities: { noun: 'container', hasOwnKernel: false, hasDisks: false, mayStall: false },
   ensureHostReady: requireSupportedHostCpu(undefined),
   findUnsupported: findUnsupportedByContainers,
   // Installs the packages and the container runtime files (programs.ts).
@@ -115,7 +115,6 @@ export const containerDriver: HypervisorDriver = {
     }),
   modules: [],
   bootFiles: undefined,
-  hasContainers: true,
   hasOomKill: hasContainerOomKill,
   getGuestDisk: (guest) => createContainerDisk(getContainerDirectory(guest), getSharedRootfs(guest.image).directory),
   planMounts: planContainerMounts,

@@ -57,7 +57,7 @@ const networksDirectory = '/etc/libvirt/qemu/networks';
 
 /** Implements `planFormerBridgeRemoval`. A sandbox has only one lab, whose networks are recognised by their UUIDs. */
 export async function planFormerLibvirtBridgeRemoval(host: HostReader, lab: Lab): Promise<readonly Change[]> {
-  const files = lab.machine ? ((await host.list(networksDirectory)) ?? []) : [];
+  const files = lab.ownsHosts ? ((await host.list(networksDirectory)) ?? []) : [];
   const former = files
     .flatMap((file) => /^(.+)\.xml$/.exec(file)?.[1] ?? [])
     .filter((name) => !lab.networks.some(({ bridge }) => bridge === name));

@@ -58,7 +58,7 @@ export function createKvmDriver(tool: DomainOperations): HypervisorDriver {
       'perl-base',
       ...listCommonHostPackages(lab),
       // libvirt needs these packages for the bridges that lab creates.
-      ...(lab.usersHosts ? [] : ['dnsmasq-base', 'iptables']),
+      ...(lab.hasSharedHosts ? [] : ['dnsmasq-base', 'iptables']),
     ],
     checks: (lab) => [
       hostReachableCheck(lab, async (host) =>

@@ -20,12 +20,13 @@ import { assertLibvirtAlreadyStarted } from './socket-activation.ts';
 import { libvirtClient } from './connection.ts';
 import { readDhcpReservations } from './dhcp.ts';
 import { advise, verbatim } from '../../../model/hint.ts';
+import { vmCapabilities } from '../../../config/guest-capabilities.ts';
 
 /** The driver methods shared by VMs and containers. Domain config files are libvirt XML. */
 export const libvirtBaseDriver = {
   assertReadable: assertLibvirtAlreadyStarted,
   ensurePackages: (title, names, lab) =>
-    lab.usersHosts ? requirePackages(lab.host.name, names) : ensurePackagesInstalled(title, names),
+    lab.hasSharedHosts ? requirePackages(lab.host.name, names) : ensurePackagesInstalled(title, names),
   /** libvirt names the interfaces vnet0, vnet1 and so on. */
   async readNics(host) {
     const running = [...(await libvirtClient.readDefinitions(host, 'running'))];
@@ -41,6 +42,7 @@ export const libvirtBaseDriver = {
   },
   readRunningHardware: async (host, { name }) =>
     (await libvirtClient.readDefinitions(host, 'running')).get(name)?.mark?.given,
+  guestCapabilities: vmCapabilities,
   sparseOptions: ['--reflink=auto', '--sparse=always'],
   editDomain: (text, hardware, { file }) => editDomainXml(text, hardware, file),
 

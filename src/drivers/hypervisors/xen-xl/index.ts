@@ -24,6 +24,7 @@ import { findUnitNameClashes, getXlGuestUnitName, renderXlGuestUnit, xendomainsS
 import { assertSupportedXlConf, readDom0SpareMemoryMiB } from './xl-conf.ts';
 import { readXlDomains, readXlDomainTable } from './xl-list.ts';
 import { advise } from '../../../model/hint.ts';
+import { vmCapabilities } from '../../../config/guest-capabilities.ts';
 
 /**
  * Renders an xl disk specification. xl rejects xm's `w!`, and its default backend rejects a block device that
@@ -105,6 +106,7 @@ export const xenXlDriver: HypervisorDriver = {
   planBridgeRemoval: (host, lab) => planPrivateBridgeRemoval(host, lab, createBridgeDomainReader(host, lab)),
   planFormerBridgeRemoval: (host, lab) =>
     planFormerPrivateBridgeRemoval(host, lab, createBridgeDomainReader(host, lab)),
+  guestCapabilities: vmCapabilities,
   sparseOptions: ['--reflink=auto', '--sparse=always'],
   bootFiles: listBootFilePaths,
 

@@ -13,6 +13,7 @@ import { readInstallerDomain } from './install.ts';
 import { readXendSpareMemoryMiB } from './xend-config.ts';
 import { readXmDomains, readXmDomainTable } from './xm-list.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
+import { vmCapabilities } from '../../../config/guest-capabilities.ts';
 
 /** Renders an xm disk specification. `w!` allows multiple writers (the cookbook, Creating virtual machines 5). */
 const renderXmDisk = ({ path, device, shared }: DiskSpec) => `tap:aio:${path},${device},${shared ? 'w!' : 'w'}`;
@@ -84,6 +85,7 @@ export const xenXmDriver: HypervisorDriver = {
     return size && `memory=${size.memoryMiB}M vcpus=${size.vcpus}`;
   },
   // cp(1) on RHEL 5 has no --reflink.
+  guestCapabilities: vmCapabilities,
   sparseOptions: ['--sparse=always'],
 
   /** Also stops this lab's installer if it is running. */

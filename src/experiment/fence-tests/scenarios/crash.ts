@@ -1,6 +1,6 @@
 import { faultsByName } from '../../faults/all.ts';
 import type { HostCommand } from '../../faults/commands.ts';
-import { hasContainerGuests, type Lab } from '../../../config/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-outcome.ts';
 import { advise, labCommand } from '../../../model/hint.ts';
@@ -19,7 +19,7 @@ export function createCrashScenario(
 ): FenceScenario {
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const fault = faultsByName[faultNameByCrashMethod[method]];
-  if (fault.requiresVm && hasContainerGuests(lab))
+  if (fault.requiresVm && !lab.guestCapabilities.hasOwnKernel)
     throw createFenceTestInputError(
       'cannot trigger a kernel panic in a container, which has no kernel of its own',
       advise('to power off the guest instead, run: ', labCommand('fence-test', '--crash', guest, '--by', 'destroy')),

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { type Guest, hasContainerGuests, scopeLabToHost } from '../../../config/lab.ts';
+import { type Guest, scopeLabToHost } from '../../../config/lab.ts';
 import { assertGuestResponds, createDoctorReaders } from '../../../api/diagnosis/diagnose-run.ts';
 import { catchLabError } from '../../../drivers/checks/check.ts';
 import { getDrivers } from '../../../drivers/index.ts';
@@ -66,7 +66,7 @@ async function readJournalText(context: LabContext, name: HostName): Promise<str
   const argv = sh(printJournalScript, ...buildLogsArgv(context, name));
   if (!guest) return readCommandOutput(context, name, argv);
   return readCommandOutput(context, name, argv).catch((error: unknown) => {
-    const files = hasContainerGuests(lab) && getDrivers(lab).hypervisor.getGuestDisk?.(guest).path;
+    const files = !lab.guestCapabilities.hasDisks && getDrivers(lab).hypervisor.getGuestDisk?.(guest).path;
     if (!files) throw error;
     return readCommandOutput(context, guest.host, [...argv, `--directory=${files}/var/log/journal`]);
   });

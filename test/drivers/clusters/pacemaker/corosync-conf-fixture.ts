@@ -1,5 +1,6 @@
 import { getPrimaryGuest, type Guest, type Lab } from '../../../../src/config/lab.ts';
 import { renderCorosyncConf } from '../../../../src/drivers/clusters/pacemaker/cluster/corosync-conf.ts';
+import { containerDriver } from '../../../../src/drivers/hypervisors/container/index.ts';
 import { parseLab } from '../../../../src/labs/parse-lab.ts';
 
 const lab = parseLab('{hypervisor: kvm, guests: [molly]}', 'lab.yaml');
@@ -8,7 +9,7 @@ interface CorosyncConfOptions {
   readonly name: string;
   readonly guests: readonly Pick<Guest, 'name' | 'nodeId' | 'address'>[];
   readonly cluster: Partial<Lab['cluster']>;
-  readonly sharesKernel?: true;
+  readonly hasContainers?: true;
   readonly hasSecondLink?: true;
 }
 
@@ -17,7 +18,7 @@ export const renderTestCorosyncConf = ({
   name,
   guests,
   cluster,
-  sharesKernel,
+  hasContainers,
   hasSecondLink,
 }: CorosyncConfOptions): string =>
   renderCorosyncConf({
@@ -25,6 +26,6 @@ export const renderTestCorosyncConf = ({
     name,
     guests: guests.map((guest) => ({ ...getPrimaryGuest(lab), ...guest })),
     cluster: cluster as Lab['cluster'],
-    firstHost: { ...lab.firstHost, sharesKernel },
+    guestCapabilities: (hasContainers ? containerDriver : lab).guestCapabilities,
     networks: hasSecondLink ? [lab.network, { ...lab.network, subnet: '10.1.0.0/24' }] : lab.networks,
   }).replace(/^#.*\n/, '');

@@ -113,7 +113,7 @@ const renderContainerConf = (count: number, consensus?: number) =>
     name: 'lolcats',
     guests: ['a', 'b', 'c'].slice(0, count).map((name, n) => ({ name, nodeId: n + 1, address: `10.0.0.${n + 1}` })),
     cluster: { token: 3000, consensus },
-    sharesKernel: true,
+    hasContainers: true,
   });
 
 test('only a two-container cluster has a short consensus timeout, and lab.yaml can override it', () => {

@@ -17,7 +17,7 @@ function renderGuestInput(text: string, extraYaml = '', onUserHosts = false): st
   const lab = {
     ...filterLabToNodes(parseLab(`hypervisor: kvm\nguests: {db1: {}, db2: {}}\n${extraYaml}`, 'lab.yaml')),
     resources,
-    usersHosts: onUserHosts,
+    hasSharedHosts: onUserHosts,
   };
   const applied = listChapterSteps(buildClusterChapters([], lab)).find(({ id }) => id === 'resources.applied');
   const changes = (applied as Step<Task>).expectedChanges ?? [];

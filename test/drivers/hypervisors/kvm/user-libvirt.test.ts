@@ -14,7 +14,7 @@ const bridges = `3: eth0    inet 10.0.2.15/24 brd 10.0.2.255 scope global eth0\\
 
 /** Runs a chapter 0 check against a host with the given bridges. */
 function planCheck(yaml: string, id: string, { addresses = bridges, free = 1e12, isWritable = true, type = 'ext4' }) {
-  const lab = createResolver(`hypervisor: kvm\nguests: {molly: {}}\n${yaml}`, 'lab.yaml')({ usersHosts: true });
+  const lab = createResolver(`hypervisor: kvm\nguests: {molly: {}}\n${yaml}`, 'lab.yaml')({ hasSharedHosts: true });
   const host = {
     name: 'host',
     readFile: async (path: string) => (path === '/etc/os-release' ? Buffer.from('ID=debian\n') : undefined),

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { renderMarkerLine } from '../../../../formats/ownership-marker.ts';
-import { type Guest, hasContainerGuests, type Lab } from '../../../../config/lab.ts';
+import type { Guest, Lab } from '../../../../config/lab.ts';
 import { listGuestNics } from '../../../../config/networks.ts';
 import { assertDefined } from '../../../../util/assert-defined.ts';
 
@@ -36,16 +36,16 @@ export function renderCorosyncConf(lab: Lab): string {
   const { name, guests, cluster } = lab;
   const { token, perFurtherNode: token_coefficient } = cluster;
   const { wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
-  const isPairOfContainers = hasContainerGuests(lab) && guests.length === 2;
+  const isPromptPair = !lab.guestCapabilities.mayStall && guests.length === 2;
   // With two nodes, consensus can safely be below token (corosync.conf(5)). Emulated guests stall too long for
   // that.
-  const consensus = cluster.consensus ?? (isPairOfContainers ? Math.floor(token / 3) : undefined);
+  const consensus = cluster.consensus ?? (isPromptPair ? Math.floor(token / 3) : undefined);
   const nodes = guests.map((node) => {
     const addresses = listLinkAddresses(lab, node).map((address, link) => [`ring${link}_addr`, address] as const);
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
   // Two containers must reconnect within their short consensus timeout, for example after `lab snapshot save`.
-  const knet_ping_interval = Math.min(Math.floor(token / 4), isPairOfContainers ? 200 : 1000);
+  const knet_ping_interval = Math.min(Math.floor(token / 4), isPromptPair ? 200 : 1000);
   const linkNumbers = guests[0] ? [...listLinkAddresses(lab, guests[0]).keys()] : [0];
   const links = linkNumbers.map(
     (linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const,
@@ -68,7 +68,7 @@ export function renderCorosyncConf(lab: Lab): string {
     logging: { to_syslog: 'yes', timestamp: 'on' },
     // In a container, root cannot grow socket buffers beyond net.core.rmem_max. With Linux 6.12's default of 208
     // KiB, corosync needs this setting to start.
-    system: hasContainerGuests(lab) ? { allow_knet_handle_fallback: 'yes' } : undefined,
+    system: lab.guestCapabilities.hasOwnKernel ? undefined : { allow_knet_handle_fallback: 'yes' },
     // corosync ignores this block. It records the settings that lab wrote, so that the next run can remove any that
     // were dropped from lab.yaml. A comment would be lost when pcs rewrites the file.
     lab: wrote ? { wrote } : undefined,

@@ -18,8 +18,8 @@ export const initialDcDeadtime = '250ms';
  * @returns undefined if the initial value is sufficient
  */
 export function getExtendedDcDeadtime(lab: Lab): string | undefined {
-  const { sharesKernel, token } = lab.firstHost;
-  const seconds = Math.max(isLargeCluster(lab) ? lab.guests.length : 0, sharesKernel ? 0 : Math.ceil(token / 1000));
+  const stallSeconds = lab.guestCapabilities.mayStall ? Math.ceil(lab.firstHost.token / 1000) : 0;
+  const seconds = Math.max(isLargeCluster(lab) ? lab.guests.length : 0, stallSeconds);
   return seconds > 0 ? `${seconds}s` : undefined;
 }
 

@@ -1,4 +1,4 @@
-import { hasContainerGuests, type Lab } from '../../../../config/lab.ts';
+import type { Lab } from '../../../../config/lab.ts';
 import { readUnitState } from '../../../../facts/unit-state.ts';
 import type { HostName } from '../../../../model/host.ts';
 import type { HostReaders, Task } from '../../../../model/step.ts';
@@ -21,7 +21,7 @@ export async function readQuorumProblem({ host }: HostReaders, lab: Lab): Promis
  */
 export function waitForQuorum(on: HostName, lab: Lab): Task {
   const settle = { timeoutMs: 90_000, diagnose: diagnoseWith(['corosync-quorumtool', '-s']) };
-  if (!hasContainerGuests(lab) || isLargeCluster(lab))
+  if (lab.guestCapabilities.mayStall || isLargeCluster(lab))
     return waitForCondition('Wait for quorum', settle, (readers) => readQuorumProblem(readers, lab));
   // corosync only brings a link up after two ping replies.
   return waitForCondition(

@@ -10,9 +10,13 @@ import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 const vmDelayScale = 5;
 
 /** Returns how long this agent's device waits before fencing a node. */
-export function getFenceDelaySeconds({ guests, firstHost }: Lab, agent: FenceAgent, node: Pick<Guest, 'name'>): number {
+export function getFenceDelaySeconds(
+  { guests, guestCapabilities }: Lab,
+  agent: FenceAgent,
+  node: Pick<Guest, 'name'>,
+): number {
   if (guests.length !== 2 || node.name !== guests[0]?.name) return 0;
-  return agent.typicalSeconds * (firstHost.sharesKernel ? 1 : vmDelayScale);
+  return agent.typicalSeconds * (guestCapabilities.mayStall ? vmDelayScale : 1);
 }
 
 /** Renders a pcmk_delay_base value. It includes the node, because Pacemaker 2.1.5 logs an error otherwise. */

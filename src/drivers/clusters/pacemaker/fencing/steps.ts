@@ -1,5 +1,5 @@
 import { formatFixHint } from '../../../checks/check.ts';
-import { type Guest, hasContainerGuests, type Lab } from '../../../../config/lab.ts';
+import type { Guest, Lab } from '../../../../config/lab.ts';
 import { type Change, command, noticeChange, wait } from '../../../../model/change.ts';
 import { RefusedError } from '../../../../model/errors.ts';
 import type { HostReaders, Task } from '../../../../model/step.ts';
@@ -85,7 +85,7 @@ export function ensureFencingResources(lab: Lab, agents: readonly FenceAgent[]):
 
 /** Removes the properties that came with lab's fencing, unless the user's file mentions them. */
 function planFencingPropertyRemoval(lab: Lab): readonly Change[] {
-  const names = ['no-quorum-policy', ...(hasContainerGuests(lab) ? ['stonith-timeout'] : [])];
+  const names = ['no-quorum-policy', ...(lab.guestCapabilities.mayStall ? [] : ['stonith-timeout'])];
   return names.flatMap((name) =>
     isMentionedInResourceFile(lab, name) ? [] : command(['crm_attribute', '--name', name, '--delete']),
   );

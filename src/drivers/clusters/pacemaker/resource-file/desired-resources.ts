@@ -1,5 +1,5 @@
 import { renderXmlElement } from '../../../../formats/xml.ts';
-import { hasContainerGuests, type Lab, type SharedStorage } from '../../../../config/lab.ts';
+import type { Lab, SharedStorage } from '../../../../config/lab.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import {
   renderCibConfiguration,
@@ -98,7 +98,7 @@ export function renderFencingCibConfig(
 ): string {
   if (!usesManagedFencing(lab))
     return renderCibConfiguration(
-      hasContainerGuests(lab) ? {} : { 'stonith-timeout': getStonithTimeout(lab, agents, cib) },
+      lab.guestCapabilities.mayStall ? { 'stonith-timeout': getStonithTimeout(lab, agents, cib) } : {},
     );
   const existing = parseCibValues(cib);
   const properties = {

@@ -1,4 +1,4 @@
-import { getPrimaryGuest, hasContainerGuests, type Lab } from '../../../../config/lab.ts';
+import { getPrimaryGuest, type Lab } from '../../../../config/lab.ts';
 import type { HostReaders } from '../../../../model/step.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
@@ -25,7 +25,7 @@ function listAddedSettings(lab: Lab, cib: string): readonly string[] {
         ? `${name}=${getClusterProperty(values, name) ?? ''}`
         : [],
     ),
-    ...(timeout === undefined || hasContainerGuests(lab) ? [] : [`a default timeout of ${timeout}`]),
+    ...(timeout === undefined || !lab.guestCapabilities.mayStall ? [] : [`a default timeout of ${timeout}`]),
   ];
 }
 

@@ -1,5 +1,5 @@
 import { getChildElements, type Element, renderXmlElement, parseXml } from '../../../../formats/xml.ts';
-import { hasContainerGuests, type Lab } from '../../../../config/lab.ts';
+import type { Lab } from '../../../../config/lab.ts';
 import { assertDefined } from '../../../../util/assert-defined.ts';
 import { createLocator } from '../../../../util/locator.ts';
 import { InvalidInputError, type Diagnostic, getLocationAtOffset } from '../../../../model/errors.ts';
@@ -42,9 +42,9 @@ export function parseUserConfiguration(text: string, file: string): Element {
 const generatedProperties =
   /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|lab-fencing-seal)$/;
 
-/** Lists the shared disk's resource IDs if the guests are containers, which do not have them. Empty for VMs. */
-const listUnavailableStorageIds = ({ firstHost }: Lab): readonly string[] =>
-  firstHost.sharesKernel ? Object.values(storageResourceIds).map((id) => `${id}-clone`) : [];
+/** Lists the shared disk's resource IDs if the guests have no disks, and therefore none of these resources. */
+const listUnavailableStorageIds = (lab: Lab): readonly string[] =>
+  lab.guestCapabilities.hasDisks ? [] : Object.values(storageResourceIds).map((id) => `${id}-clone`);
 
 /** Lists the elements that lab created in an exported cluster, as recorded in lab-fencing and lab-storage. */
 const listExportedManagedIds = (root: Element): readonly string[] =>
@@ -152,7 +152,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   };
   const desired = render(root) ?? '';
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
-  return hasCompleteClusterConfig(lab) && hasContainerGuests(lab)
+  return hasCompleteClusterConfig(lab) && !lab.guestCapabilities.mayStall
     ? mergeCibConfigurations(defaultTimeoutXml, desired)
     : desired;
 }
