@@ -9,11 +9,11 @@ import {
   statRegularFile,
   translateFsErrors,
 } from '../util/user-files.ts';
-import type { LocalDirectory, LocalDirectoryEntry, LocalFile, ResourceFile } from './lab.ts';
 import { toInvalidInputError } from './config-errors.ts';
 import { reportDirectoryName } from './report-directory.ts';
 import { MiB } from './sizes.ts';
 import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
+import type { LocalDirectory, LocalDirectoryEntry, LocalFile, ResourceFile } from './guest-content.ts';
 
 /*
  * Files and directories referenced by lab.yaml. They are read lazily, because some commands use the copy of

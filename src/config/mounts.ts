@@ -1,9 +1,10 @@
 import { InvalidInputError } from '../model/errors.ts';
-import type { Lab, Mount } from './lab.ts';
+import type { Lab } from './lab.ts';
 import type { LocalFileResolver } from './local-files.ts';
 import type { ConfigError } from './config-errors.ts';
 import type { LabSpec } from './schema/index.ts';
 import type { YamlSource } from './yaml-source.ts';
+import type { Mount } from './guest-content.ts';
 
 /** Where lab stores its records and copied files inside a guest. */
 export const GUEST_STATE_DIRECTORY = '/var/lib/cluster-lab';

@@ -1,11 +1,12 @@
 import { basename, dirname, resolve } from 'node:path';
 import { assertDefined } from '../util/assert-defined.ts';
 import { toInvalidInputError } from './config-errors.ts';
-import type { Guest, GuestSetup, SetupCommand, SetupFile } from './lab.ts';
+import type { Guest } from './lab.ts';
 import type { LocalFileResolver } from './local-files.ts';
 import type { LabSpec } from './schema/index.ts';
 import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
 import { HEALTH_CHECK_PATH } from './paths.ts';
+import type { GuestSetup, SetupCommand, SetupFile } from './guest-content.ts';
 
 /** A setup's packages and files, which its commands may refer to. */
 type SetupInputs = Pick<GuestSetup, 'packages' | 'packageFiles' | 'files'>;

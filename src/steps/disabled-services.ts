@@ -1,6 +1,6 @@
-import type { GuestSetup, ServicesByPackage } from '../config/lab.ts';
 import { $, type Change, decodeText, file } from '../model/change.ts';
 import type { HostReader } from '../model/host.ts';
+import type { GuestSetup, ServicesByPackage } from '../config/guest-content.ts';
 
 /*
  * Debian enables and starts a package's services unless a preset disables them (systemd.preset(5)). lab writes one

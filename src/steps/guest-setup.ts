@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Guest, GuestSetup, SetupCommand, SetupFile } from '../config/lab.ts';
+import type { Guest } from '../config/lab.ts';
 import { GUEST_STATE_DIRECTORY } from '../config/mounts.ts';
 import { readFirstLine, parseShebangInterpreter } from '../util/user-program.ts';
 import { type Change, placeholderChange, file, noticeChange, decodeText } from '../model/change.ts';
@@ -28,6 +28,7 @@ import {
 } from './setup-files.ts';
 import { task } from './task.ts';
 import { type Hint, advise } from '../model/hint.ts';
+import type { GuestSetup, SetupCommand, SetupFile } from '../config/guest-content.ts';
 
 /**
  * The guest's setup record, with one digest line for each package file, file and command currently in `setup`.

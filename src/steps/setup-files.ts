@@ -1,14 +1,6 @@
 import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path/posix';
-import {
-  hasExecutableBit,
-  isSecretFile,
-  type LocalDirectory,
-  type LocalDirectoryEntry,
-  type LocalFile,
-  type SetupFile,
-} from '../config/lab.ts';
 import { GUEST_STATE_DIRECTORY } from '../config/mounts.ts';
 import { MiB } from '../config/sizes.ts';
 import { type Change, getNewContentDigest, file, type FileChange } from '../model/change.ts';
@@ -20,6 +12,14 @@ import { planFileBackup } from './managed-file.ts';
 import { type GuestTreeEntry, isSameEntry, readGuestTree } from './trees/read-tree.ts';
 import { planTreeUpload } from './trees/send-tree.ts';
 import { assertNoUnsafeLinks } from './unsafe-links.ts';
+import {
+  hasExecutableBit,
+  isSecretFile,
+  type LocalDirectory,
+  type LocalDirectoryEntry,
+  type LocalFile,
+  type SetupFile,
+} from '../config/guest-content.ts';
 
 /** Copies one file or directory from `setup.files` to a guest. */
 export interface SetupFileCopy {

@@ -1,7 +1,8 @@
 import { join, relative } from 'node:path';
-import type { Lab, LocalDirectory, LocalFile } from '../../config/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { isPathWithin } from '../../config/mounts.ts';
 import { assertUnixText } from '../../util/user-program.ts';
+import type { LocalDirectory, LocalFile } from '../../config/guest-content.ts';
 
 /** Where Pacemaker looks for resource agents. */
 const agentDirectory = '/usr/lib/ocf/resource.d';

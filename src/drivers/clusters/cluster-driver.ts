@@ -4,7 +4,7 @@ import type { Argv, HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
-import type { Guest, Lab, LabOnHost, ServicesByPackage } from '../../config/lab.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { DeferredFileEdit } from '../../steps/adopted-files.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
@@ -15,6 +15,7 @@ import type { RequiredProgram } from '../systems/system-driver.ts';
 import type { BasicChange } from '../../model/change.ts';
 import type { ClusterProblem } from './problems.ts';
 import type { ClusterView, ServiceNodeHealth } from './view.ts';
+import type { ServicesByPackage } from '../../config/guest-content.ts';
 
 /** The part of a hypervisor driver that reports whether a guest is running. */
 export type GuestPowerReader = Pick<HypervisorDriver, 'isRunning'>;

@@ -5,7 +5,7 @@ import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { SnapshotDriver } from '../../model/snapshots.ts';
 import type { HostReaders, WaitPolicy, Task } from '../../model/step.ts';
-import type { Guest, Image, Lab, LabHost, LabOnHost, Mount, Network } from '../../config/lab.ts';
+import type { Guest, Image, Lab, LabHost, LabOnHost, Network } from '../../config/lab.ts';
 import type { LabConfig } from '../../config/schema/index.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import type { OfflineGuestDisk } from '../../steps/guest-disk.ts';
@@ -15,6 +15,7 @@ import type { DomainEditOptions } from '../../formats/domain-file.ts';
 import type { buildGuestHardware } from './hardware.ts';
 import type { Hint } from '../../model/hint.ts';
 import type { GuestCapabilities } from '../../config/guest-capabilities.ts';
+import type { Mount } from '../../config/guest-content.ts';
 
 /** How QEMU runs guest CPUs: with KVM, or with much slower software emulation. */
 export type Accelerator = 'kvm' | 'emulation';

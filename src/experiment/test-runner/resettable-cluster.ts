@@ -11,7 +11,7 @@ import {
 } from '../../api/snapshot.ts';
 import { stopLab } from '../../api/down.ts';
 import { provisionLab } from '../../api/up.ts';
-import { hasExecutableBit, type Lab, type LocalDirectory, type LocalFile, type GuestSetup } from '../../config/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { type OciDigestMap, listOciSources, applyOciDigests } from '../../config/oci.ts';
 import { openLabContext, withLabContext } from '../../labs/open.ts';
 import { confirmFilesOutsideProject } from '../../api/preflight/outside-files.ts';
@@ -28,6 +28,7 @@ import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import { type LabContext, toQuietContext } from '../../labs/context.ts';
 import { labCommand, labUp } from '../../model/hint.ts';
+import { hasExecutableBit, type LocalDirectory, type LocalFile, type GuestSetup } from '../../config/guest-content.ts';
 
 /**
  * Returns the name of the clean cluster's snapshot, derived from lab.yaml and every file and image it references.

@@ -1,4 +1,4 @@
-import type { PackageArchive, ServicesByPackage } from '../../config/lab.ts';
+import type { PackageArchive } from '../../config/lab.ts';
 import { type Change, command, type CommandChange, file } from '../../model/change.ts';
 import type { Argv, CommandResult } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
@@ -6,6 +6,7 @@ import addPackagesScript from './add-packages.sh';
 import { createAptProgressParser } from '../apt-progress.ts';
 import { listServicePresets } from '../disabled-services.ts';
 import { explainAptFailure } from './apt-failure.ts';
+import type { ServicesByPackage } from '../../config/guest-content.ts';
 
 /** A file that lab writes into an image. */
 interface ImageFile {

@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
-import type { Mount } from '../../config/lab.ts';
 import { GUEST_STATE_DIRECTORY } from '../../config/mounts.ts';
 import { type Change, command, placeholderChange, file, decodeText } from '../../model/change.ts';
 import { RefusedError } from '../../model/errors.ts';
@@ -14,6 +13,7 @@ import { splitIntoArgBatches, isSameEntry, readGuestTree } from '../trees/read-t
 import { planTreeUpload } from '../trees/send-tree.ts';
 import { assertNoUnsafeLinks } from '../unsafe-links.ts';
 import { readDeviceAndInode } from './identity.ts';
+import type { Mount } from '../../config/guest-content.ts';
 import removeCopy from './remove-copy.sh';
 
 /*

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import type { Mount } from '../../config/lab.ts';
+import type { Mount } from '../../config/guest-content.ts';
 
 /*
  * Local containers access shared directories directly. Each directory is mounted on the sandbox host

@@ -1,6 +1,6 @@
-import type { LocalDirectoryEntry } from '../../config/lab.ts';
 import { startProgram } from '../../hosts/programs.ts';
 import { LabError } from '../../model/errors.ts';
+import type { LocalDirectoryEntry } from '../../config/guest-content.ts';
 
 /** All files are owned by root. Sparse format 0.0 is the one that tar(1) on RHEL 5 can read. */
 const tarOptions = [

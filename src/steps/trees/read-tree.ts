@@ -1,8 +1,8 @@
 import { join } from 'node:path/posix';
-import type { LocalDirectoryEntry } from '../../config/lab.ts';
 import { FileReadError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
+import type { LocalDirectoryEntry } from '../../config/guest-content.ts';
 
 /** A filesystem entry on a guest. */
 export interface GuestTreeEntry {

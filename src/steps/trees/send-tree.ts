@@ -1,9 +1,9 @@
-import type { LocalDirectory, LocalDirectoryEntry } from '../../config/lab.ts';
 import { type Change, command } from '../../model/change.ts';
 import type { CommandResult } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { formatBytes, formatTruncatedList } from '../../util/text.ts';
 import { streamTarArchives } from './pack-tree.ts';
+import type { LocalDirectory, LocalDirectoryEntry } from '../../config/guest-content.ts';
 import unpackScript from './unpack.sh';
 
 /**

@@ -1,4 +1,4 @@
-import type { Guest, Mount } from '../../../config/lab.ts';
+import type { Guest } from '../../../config/lab.ts';
 import { type Change, command, decodeText } from '../../../model/change.ts';
 import { RestartRequiredError } from '../../../model/errors.ts';
 import type { CommandResult } from '../../../model/host.ts';
@@ -9,6 +9,7 @@ import { shareListPath, renderShareList, resolveSharedDirectories } from '../../
 import { assertNoUnsafeLinks } from '../../../steps/unsafe-links.ts';
 import { mountSharesScriptPath } from './programs.ts';
 import { advise, labRestart } from '../../../model/hint.ts';
+import type { Mount } from '../../../config/guest-content.ts';
 
 /**
  * Returns the changes that give a running container exactly these mounts. At boot they are applied automatically.

@@ -1,4 +1,3 @@
-import type { Mount } from '../../../config/lab.ts';
 import {
   type Change,
   command,
@@ -25,6 +24,7 @@ import { sandboxIdRangeArgs } from '../namespaces.ts';
 import type { SandboxHost } from './paths.ts';
 import shareDirectoryScript from './share-directory.pl';
 import { getSandboxNsenterArgs, readSandboxInitPid } from './start.ts';
+import type { Mount } from '../../../config/guest-content.ts';
 
 const formatMountLabel = ({ to }: Mount) => `mount ${to}`;
 const describeShare = (mount: Mount) => `mount ${describeMount(mount)} in the guests`;

@@ -1,4 +1,4 @@
-import { getPrimaryGuest, isSecretFile } from '../../../../config/lab.ts';
+import { getPrimaryGuest } from '../../../../config/lab.ts';
 import { assertDefined } from '../../../../util/assert-defined.ts';
 import {
   type Change,
@@ -16,6 +16,7 @@ import { getResourceFileText } from './scan.ts';
 import { assertSchemaAccepts } from './schema-errors.ts';
 import { getResourceFileName } from './user-configuration.ts';
 import { assertFileConstraintsResolve, type ResourceFileContext } from './context.ts';
+import { isSecretFile } from '../../../../config/guest-content.ts';
 
 /* Plans the changes that bring a copy of the CIB in line with the user's resource file. */
 
