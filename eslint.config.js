@@ -101,6 +101,14 @@ export default ts.config(
     rules: {
       // Allow undefined, booleans and regular expressions: users never see these strings.
       '@typescript-eslint/restrict-template-expressions': ['error', { allowAny: false }],
+      'no-restricted-properties': [
+        'error',
+        ...['mock', 'doMock'].map((property) => ({
+          object: 'vi',
+          property,
+          message: 'Test files share their modules, so a module mock fails once another file has loaded the module.',
+        })),
+      ],
     },
   },
   // Matchers such as `expect.stringMatching` are typed as `any` and appear inside expected objects.
