@@ -64,7 +64,7 @@ function formatStatus(status: Status, lab: Lab): Hint {
   const reachable = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
     `${reachable.join(', ')} ${reachable.length === 1 ? 'is' : 'are'} ${dom0}`,
-    ...unreachable.map((name) => `${name} ${where === 'sandbox' ? 'is off' : 'is unreachable'}`),
+    ...unreachable.map((name) => `${name} ${lab.ownsHosts ? 'is off' : 'is unreachable'}`),
   ];
   const isOff = dom0 === 'down' || guests.every(({ system }) => system === 'off');
   const kvmSuffix = accelerator ? '; guests use KVM' : '';
