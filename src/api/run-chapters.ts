@@ -201,11 +201,11 @@ function createStopSignal({ session }: LabContext, lock: Lock | undefined): Abor
 }
 
 /** @throws InvalidInputError if someone else created the lab and `--adopt` does not list it */
-export async function assertLabOwnership({ session, lab, hosts, place, creatorFile }: LabContext): Promise<void> {
+export async function assertLabOwnership({ session, lab, hosts, creatorFile }: LabContext): Promise<void> {
   const other = session.adopt?.includes(lab.name) ? undefined : await creatorFile.readOtherCreator(hosts);
   if (other === undefined) return;
   // Labs that share a host must differ in more than their names (steps/claims.ts).
-  const separate = place.capabilities.ownsHosts
+  const separate = lab.ownsHosts
     ? advise('to create a separate lab, run: ', labCommand('up', '--name', 'NEW'))
     : advise(
         'a separate lab on this host needs its own guest names, addresses and files; ' +

@@ -14,7 +14,7 @@ export type HostLocation =
   | { readonly is: 'ssh'; readonly destination: string; readonly port?: number }
   /** The user's libvirt daemon, which is local if there is no destination. */
   | { readonly is: 'libvirt'; readonly destination?: string; readonly port?: number }
-  /** `SCHEME:DIR`: a place that keeps everything in a local directory. The lab registry does not list its labs. */
+  /** `SCHEME:DIR`: a place that keeps everything in a local directory. */
   | { readonly is: 'directory'; readonly scheme: string; readonly directory: string };
 
 /**
