@@ -90,11 +90,13 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
   await requests.initialize();
   const { stop, hasFailed } = sendUntilStopped(requests);
 
-  /** @param first - the index of the first operation to include */
-  const createSource = (first: number, stopSource: () => Promise<void>): RequestSource => {
-    const earlierWrites = first > 0 ? listSurvivingWrites(operations) : undefined;
+  /** @param since - when the source starts, in milliseconds since the clients did */
+  const createSource = (since: number, stopSource: () => Promise<void>): RequestSource => {
+    const earlierWrites = since > 0 ? listSurvivingWrites(operations) : undefined;
+    // A read that is already in progress need not return all the earlier writes, so it is left out.
+    const isIncluded = ({ f, from, to }: ClientOperation) => (f === 'read' ? from : to) >= since;
     const toRequests = (all: readonly ClientOperation[]) => ({
-      clients: { ...history, operations: all.slice(first), earlierWrites },
+      clients: { ...history, operations: all.filter(isIncluded), earlierWrites },
     });
     return {
       async measure(isEnough, isFinal) {
@@ -111,12 +113,13 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
       stop: stopSource,
     };
   };
-  return { ...createSource(0, stop), history, fromNow: () => createSource(operations.length, () => Promise.resolve()) };
+  return { ...createSource(0, stop), history, fromNow: () => createSource(requests.now(), () => Promise.resolve()) };
 }
 
-/** Returns the numbers that were acknowledged, except for those that the last read has already shown to be lost. */
+/** Returns the numbers that were acknowledged, except for those that the latest read has already shown to be lost. */
 function listSurvivingWrites(operations: readonly ClientOperation[]): readonly number[] {
-  const { from: readFrom = 0, numbers: read } = listSuccessfulReads(operations).at(-1) ?? {};
+  const reads = listSuccessfulReads(operations).toSorted((a, b) => a.from - b.from);
+  const { from: readFrom = 0, numbers: read } = reads.at(-1) ?? {};
   const stored = new Set(read);
   return listAcknowledgedWrites(operations).flatMap(({ numbers, to }) =>
     numbers.filter((number) => to >= readFrom || stored.has(number)),

@@ -23,7 +23,10 @@ export interface ClientOperation extends TimedRequest {
 export interface ClientHistory {
   /** Sorted by end time. */
   readonly operations: readonly ClientOperation[];
-  /** The numbers that the same clients stored during earlier faults. Reads must still return them. */
+  /**
+   * The numbers that the same clients stored during earlier faults. All were acknowledged before the first read in
+   * `operations` began, so every read must return them.
+   */
   readonly earlierWrites?: readonly number[];
   readonly maxDowntimeMs: number;
   /** When the clients started, in epoch milliseconds. */

@@ -280,3 +280,27 @@ test('a later fault must keep the earlier writes, except for those already found
 
   expect(findLostWrites(assertDefined(later, 'the requests')).map(({ number }) => number)).toEqual([lost]);
 });
+
+test('a read that is in progress when a fault begins need not return the writes that overtook it', async () => {
+  const { stored, sendRequest } = createStore();
+  const slowRead = Promise.withResolvers<undefined>();
+  let reads = 0;
+  let storedAtSlowRead = Infinity;
+  const clients = await start(async (number) => {
+    const isSlow = number === undefined && ++reads === 2;
+    if (isSlow) storedAtSlowRead = stored.length;
+    const response = await sendRequest(number);
+    if (isSlow) await slowRead.promise;
+    return response;
+  });
+  onTestFinished(clients.stop);
+  await expect.poll(() => stored.length - storedAtSlowRead, { timeout: 30_000 }).toBeGreaterThan(3);
+
+  const source = clients.fromNow();
+  slowRead.resolve(undefined);
+  await setTimeout(1);
+  const later = assertDefined((await finish(source)).clients, 'the requests');
+
+  expect(later.earlierWrites?.length).toBeGreaterThan(storedAtSlowRead);
+  expect(findLostWrites(later)).toEqual([]);
+});
