@@ -10,10 +10,9 @@ import { type Change, command, decodeText, file } from '../../../model/change.ts
 import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
+import { bootstrapSetId, getEffectiveProperties, getPacemakerRelease } from './cluster/properties.ts';
 import { matchNvpairsByName } from './resource-file/match-nvpairs.ts';
 import { findAlteredAttributes } from './resource-file/stored-values.ts';
-
-const bootstrapSetId = 'cib-bootstrap-options';
 
 type NvpairValues = Readonly<Record<string, string | number | true | undefined>>;
 
@@ -32,7 +31,7 @@ export function renderCibConfiguration(
   return renderXmlElement('configuration', {}, filled);
 }
 
-/** Looks up a cluster property in the result of `parseCibValues`. */
+/** Looks up a cluster property by its portable name in the result of `parseCibValues`. */
 export const getClusterProperty = (values: ReadonlyMap<string, string>, name: string): string | undefined =>
   values.get(`property ${name}`);
 
@@ -107,13 +106,13 @@ export const listSelfAndDescendants = (item: Element): readonly Element[] => [
 export function parseCibValues(cibXml: string): ReadonlyMap<string, string> {
   const pairs = listSelfAndDescendants(parseCib(cibXml)).filter(({ name }) => name === 'nvpair');
   const values = new Map(pairs.map(({ attributes: { id = '', value = '' } }) => [id, value]));
-  // Pacemaker uses the first pair with a given name, and reads the bootstrap set before any other.
-  const sets = getChildElements(getChildElements(parseCibConfiguration(cibXml), 'crm_config')[0]);
-  const inOrder = [...sets.filter(({ attributes }) => attributes.id === bootstrapSetId), ...sets];
-  for (const { attributes } of inOrder.flatMap((set) => getChildElements(set, 'nvpair')).toReversed())
-    values.set(`property ${attributes.name ?? ''}`, attributes.value ?? '');
+  for (const [name, { value }] of getEffectiveProperties(parseCibConfiguration(cibXml)))
+    values.set(`property ${name}`, value);
   return values;
 }
+
+/** Whether Pacemaker interprets a property value as true. A value that is neither true nor false means the default. */
+export const isCibTrue = (value = ''): boolean => /^(true|on|yes|y|1)$/i.test(value);
 
 /** Whether Pacemaker interprets a property value as false. */
 export const isCibFalse = (value = ''): boolean => /^(false|off|no|n|0)$/i.test(value);
@@ -137,6 +136,9 @@ function getKey({ name, attributes: { id, uname, 'id-ref': reference = '' }, par
   return `${place}/${name}:${uname ?? id ?? reference}`;
 }
 
+const matchPairs = (cluster: Element, file: readonly Element[]) =>
+  matchNvpairsByName(listSelfAndDescendants(cluster), file, getPacemakerRelease(cluster));
+
 const indexByKey = (root: Element) => new Map(listSelfAndDescendants(root).map((item) => [getKey(item), item]));
 
 /**
@@ -156,7 +158,7 @@ function mergeInto(
   const currentByKey = indexByKey(cluster);
   const desiredByKey = indexByKey(desiredRoot);
   const defaultsByKey = indexByKey(parseConfiguration(defaults));
-  const sources = matchNvpairsByName(listSelfAndDescendants(cluster), listSelfAndDescendants(desiredRoot));
+  const sources = matchPairs(cluster, listSelfAndDescendants(desiredRoot));
   const matched = new Set(sources.values());
   const isElsewhere = (item: Element) => !currentByKey.has(getKey(item)) && matched.has(item);
   const isRemoved = (key = '') => lastKeys.has(key) && !desiredByKey.has(key);
@@ -238,10 +240,7 @@ function listOverriddenKeys(cluster: Element, desired: string, defaults: string)
   const managed = inFile.filter(
     (item) => item.name === 'nvpair' && (defaultsByKey.has(getKey(item)) || neverRemoved.test(getKey(item))),
   );
-  return [
-    ...matchNvpairsByName(listSelfAndDescendants(cluster), inFile),
-    ...managed.map((pair) => [pair, pair] as const),
-  ]
+  return [...matchPairs(cluster, inFile), ...managed.map((pair) => [pair, pair] as const)]
     .filter(([pair, source]) => defaultsByKey.get(getKey(pair))?.attributes.value !== source.attributes.value)
     .map(([pair]) => getKey(pair))
     .toSorted();

@@ -11,7 +11,11 @@ import type { HostReader } from '../../../model/host.ts';
 import { formatElapsed, joinWithAnd } from '../../../util/text.ts';
 import type { TopLevelResource, ConfigRisk } from '../inspection.ts';
 import { listPrimitiveOperations } from './agent-calls.ts';
-import { isCibFalse } from '../../../drivers/clusters/pacemaker/cib.ts';
+import { isCibFalse, isCibTrue } from '../../../drivers/clusters/pacemaker/cib.ts';
+import {
+  describeIgnoredProperties,
+  getEffectiveProperties,
+} from '../../../drivers/clusters/pacemaker/cluster/properties.ts';
 import { collectRisks, type PossibleRisk } from './collect-risks.ts';
 import { describeNetworkMonitorRisk } from './connectivity.ts';
 import { findConstraintRisks } from './constraint-risks.ts';
@@ -54,7 +58,7 @@ const riskyProperties: readonly RiskySetting[] = [
   ],
   ['enable-startup-probes', isCibFalse, 'the cluster does not detect resources already running on a joining node'],
   ['stop-orphan-resources', isCibFalse, 'deleted resources keep running'],
-  ['shutdown-lock', isTrue, 'resources do not fail over when their node shuts down'],
+  ['shutdown-lock', isCibTrue, 'resources do not fail over when their node shuts down'],
 ];
 
 const riskyMetaAttributes: readonly RiskySetting[] = [
@@ -95,17 +99,30 @@ function hasFencingDelay(cib: Element): boolean {
   return delays.length > 0 && !areEqual;
 }
 
-const getClusterProperties = ({ cib }: CibWithStatus) =>
-  getCibAttributes(cib, [findElement(cib, 'configuration', 'crm_config')], 'cluster_property_set');
+const getClusterProperties = ({ cib }: CibWithStatus) => getEffectiveProperties(findElement(cib, 'configuration'));
+
+/** Returns a property in lower case. crm_mon's summary has a few of them, with their rules evaluated. */
+function getPropertyValue(cluster: CibWithStatus, name: string): string | undefined {
+  const reported = findElement(cluster.state, 'summary', 'cluster_options')?.attributes[name];
+  return reported ?? getClusterProperties(cluster).get(name)?.value.toLowerCase();
+}
+
+function findPropertyRisks(cluster: CibWithStatus): readonly PossibleRisk[] {
+  const properties = getClusterProperties(cluster);
+  return riskyProperties.map(([portable, isRisky, effect, explains]) => {
+    const actual = getPropertyValue(cluster, portable) ?? '';
+    const { name = portable, value = actual } = properties.get(portable) ?? {};
+    return isRisky(actual) && { message: `${name} is ${isRisky(value) ? value : actual}, so ${effect}`, explains };
+  });
+}
 
 function findClusterRisks(
   cluster: CibWithStatus,
   { cluster: corosync }: Pick<Lab, 'cluster'>,
 ): readonly PossibleRisk[] {
   const { cib, state } = cluster;
-  const values = getClusterProperties(cluster);
   const nodes = listMemberNodeNames(cluster).length;
-  const fences = !isCibFalse(values.get('stonith-enabled') ?? 'true');
+  const fences = !isCibFalse(getPropertyValue(cluster, 'stonith-enabled'));
   const standbyNodes = getChildElements(findElement(state, 'nodes'), 'node').filter(
     ({ attributes }) => attributes.standby === 'true',
   );
@@ -122,14 +139,12 @@ function findClusterRisks(
       `the token timeout is ${corosync.token} ms (corosync default: ${defaultTokenMs} ms), ` +
         'so a node may be fenced after only a brief stall',
     nodes > 2 &&
-      values.get('no-quorum-policy') === 'ignore' &&
+      getPropertyValue(cluster, 'no-quorum-policy') === 'ignore' &&
       'no-quorum-policy is set to "ignore", so an isolated node may fence all the others',
   ];
   return [
-    ...findRiskySettings(riskyProperties, values).map(({ name, value, effect, explains }) => ({
-      message: `${name} is ${value}, so ${effect}`,
-      explains,
-    })),
+    ...findPropertyRisks(cluster),
+    ...describeIgnoredProperties(findElement(cib, 'configuration')),
     ...risks,
     ...standbyNodes.map(
       ({ attributes }) => `${attributes.name ?? ''} is in standby, so resources cannot fail over to it`,
@@ -276,7 +291,7 @@ export function findQuorumRisks(cluster: CibWithStatus, votes: string): readonly
   const parseField = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(votes)?.[1]);
   const total = parseField('Total votes');
   const needed = parseField('Quorum');
-  const ignoresQuorum = getClusterProperties(cluster).get('no-quorum-policy') === 'ignore';
+  const ignoresQuorum = getPropertyValue(cluster, 'no-quorum-policy') === 'ignore';
   if (parseField('Nodes') < 2 || ignoresQuorum) return [];
   if (total > 2 && total % 2 === 0 && total !== needed && needed > total / 2 && !votes.includes('AutoTieBreaker'))
     return [

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
-import { findMissingCibLines } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
+import { findMissingCibLines, mergeCibConfigurations } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
 import { fenceXvmAgent } from '../../../../src/drivers/fencing/fence-xvm.ts';
 import { parseLab } from '../../../../src/labs/parse-lab.ts';
 import { InvalidInputError } from '../../../../src/model/errors.ts';
@@ -18,7 +18,11 @@ test('the first of two guests wins a fence race, and three guests need no delay'
 
 test('preserves user-set properties', () => {
   const cib = `<cib>${desired.replace('freeze', 'ignore')}</cib>`;
-  expect(renderFencing('frederick: , molly: ', cib)).toBe(desired.replace('freeze', 'ignore'));
+  const merged = mergeCibConfigurations(
+    desired.replace('freeze', 'ignore'),
+    renderFencing('frederick: , molly: ', cib),
+  );
+  expect(merged).toBe(desired.replace('freeze', 'ignore'));
 });
 
 describe('the difference from the desired CIB', () => {

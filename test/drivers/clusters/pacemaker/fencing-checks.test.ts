@@ -21,7 +21,7 @@ const desired = `<cib>${renderFencingCibConfig(lab, agents)}</cib>`;
 const ids = ['fence-molly', 'fence-frederick', 'fence-molly_2', 'fence-frederick_2'];
 
 /** Fakes a node with the given CIB and running fencing resources. */
-function fakeGuest({ cib = desired, running = ids, standby = false }): Host {
+function fakeGuest({ cib = desired, running = ids, standby = false, options = '' }): Host {
   const resources = ids.map((id) => {
     const state = running.includes(id) ? { role: 'Started' } : { role: 'Stopped' };
     return renderXmlElement('resource', { id, resource_agent: 'stonith:fence_pdu', ...state, managed: 'true' }, [
@@ -30,7 +30,7 @@ function fakeGuest({ cib = desired, running = ids, standby = false }): Host {
   });
   const nodes = `<node name="molly" online="true" standby="${standby}"/><node name="frederick" online="true"/>`;
   const sections = `<nodes>${nodes}</nodes><resources>${resources.join('')}</resources>`;
-  const statusXml = `<pacemaker-result>${sections}</pacemaker-result>`;
+  const statusXml = `<pacemaker-result><summary><cluster_options ${options}/></summary>${sections}</pacemaker-result>`;
   const outputs: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: statusXml };
   const listDevices = (node = '') => ids.filter((id) => id.startsWith(`fence-${node}`)).join('\n');
   const getOutput = (argv: Argv) => (argv.includes('stonith_admin') ? listDevices(argv.at(-1)) : outputs[argv[0]]);
@@ -120,4 +120,23 @@ test('a remote node does not mask a missing guest', async () => {
   });
 
   expect(finding).toMatchObject({ cause: { name: 'node-missing' } });
+});
+
+test.each([
+  ['2.1.5', 'stonith'],
+  ['3.0.3', 'fencing'],
+])('on Pacemaker %s, lab doctor’s fixes set the %s- names, which are in effect', async (release, prefix) => {
+  const manual = Object.entries({ 'dc-version': release, 'fencing-enabled': 'no', 'fencing-timeout': '1s' }).map(
+    ([name, value]) => renderXmlElement('nvpair', { id: name, name, value }),
+  );
+  const cib = desired
+    .replace(/(?<=name="stonith-timeout" value=")\w+/, '2s')
+    .replace('</cluster_property_set>', `${manual.join('')}$&`);
+  const guest = fakeGuest({ cib, options: 'stonith-enabled="false"' });
+  expect(await checkLayer('fencing resources', guest)).toMatchObject({
+    cause: { fix: { command: `crm_attribute --name ${prefix}-enabled --update true` } },
+  });
+  expect(await checkLayer('delays and timeouts', guest)).toMatchObject({
+    cause: { fix: { command: expect.stringContaining(`crm_attribute --name ${prefix}-timeout --update`) } },
+  });
 });

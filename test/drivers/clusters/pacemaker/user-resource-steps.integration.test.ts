@@ -190,7 +190,8 @@ test('other cluster stacks do not support user resources', () => {
 
 test('rejects a file that disables the fencing required by the shared disk, and reports the location', () => {
   const fencingDisabled = '<nvpair id="x" name="stonith-enabled" value="off"/>';
-  const read = () => `<configuration><crm_config>\n${fencingDisabled}</crm_config></configuration>`;
+  const set = `<cluster_property_set id="s">\n${fencingDisabled}</cluster_property_set>`;
+  const read = () => `<configuration><crm_config>${set}</crm_config></configuration>`;
   const desired = {
     ...filterLabToNodes(lab),
     resources: { path: '/own.xml', name: 'own.xml', text: read, mode: () => 0o644 },

@@ -1,6 +1,7 @@
 import { getChildElements, findElement, type Element } from '../../../../formats/xml.ts';
 import type { ClusterView, DisablingSetting } from '../../view.ts';
 import { listSelfAndDescendants } from '../cib.ts';
+import { listPropertyNames } from './property-names.ts';
 
 /** What a cluster's configuration allows, as interpreted by Pacemaker. */
 export interface PacemakerSettings extends Required<Pick<ClusterView, 'fenceDevices' | 'switchedOff'>> {
@@ -39,11 +40,15 @@ export function parsePacemakerSettings(root: Element): PacemakerSettings {
   );
   const switchedOff: DisablingSetting[] = disablingProperties
     .filter(({ name, off }) => options[name] === off)
-    .map(({ name, off, revert, effect }) => ({
-      name,
-      message: `${name} is ${off}, so the cluster ${effect}`,
-      undo: `crm_attribute --name ${name} --update ${revert}`,
-    }));
+    .map(({ name, off, revert, effect }) => {
+      // crm_mon reports the effective value under every name that it knows. The first one overrides the others.
+      const preferred = listPropertyNames(name).find((other) => other in options) ?? name;
+      return {
+        name,
+        message: `${preferred} is ${off}, so the cluster ${effect}`,
+        undo: `crm_attribute --name ${preferred} --update ${revert}`,
+      };
+    });
   for (const { attributes } of getChildElements(findElement(root, 'nodes'), 'node')) {
     const { name = '', maintenance } = attributes;
     const message = `${name} is in maintenance mode, so resources cannot fail over to or from it`;

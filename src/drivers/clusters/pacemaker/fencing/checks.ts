@@ -20,6 +20,7 @@ import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { chapterIds } from '../../../../model/ids.ts';
 import { parseCibConfiguration, findMissingCibLines, getClusterProperty, parseCibValues } from '../cib.ts';
 import { parseCibDurationMs } from '../cib-attributes.ts';
+import { getEffectiveProperties } from '../cluster/properties.ts';
 import { listFailuresOf, type PacemakerState, readPacemakerState } from '../crm-mon.ts';
 import { stripDelayNodeNames } from './delay.ts';
 import { isFencerUnconfigured, restartPacemakerCommand } from './fencer.ts';
@@ -33,6 +34,10 @@ import { usesManagedFencing } from '../resource-file/scan.ts';
 import { labUp } from '../../../../model/hint.ts';
 
 const restoreFencingFix = createRerunChaptersFix("restore lab's fencing configuration", chapterIds.cluster);
+
+/** Returns the name under which a CIB sets a property. Pacemaker may not know another one, or rank it lower. */
+const getNameInEffect = (cib: string, name: string): string =>
+  getEffectiveProperties(parseCibConfiguration(cib)).get(name)?.name ?? name;
 
 /** Returns a fix that sets a cluster property. `lab up` keeps existing values, since the user may have set them. */
 const setPropertyFix = (lab: Lab, name: string, value: string): Fix =>
@@ -111,7 +116,7 @@ export const fencingResourcesCheck = (lab: LabOnHost, agents: readonly FenceAgen
     const locations = fenceDevices.map((id) => (fencing[id] ? `${id} on ${fencing[id]}` : `${id} stopped`));
     const observed = locations.join(', ') || 'the cluster has no fence devices';
     const cause =
-      findDisabledFencingCause(lab, cluster.state) ??
+      findDisabledFencingCause(lab, cib, cluster.state) ??
       (await detectConfigDrift(lab, agents, cib, cluster)) ??
       findExternalDeviceCause(lab, cib) ??
       (await detectGapCause(cluster)) ??
@@ -119,11 +124,12 @@ export const fencingResourcesCheck = (lab: LabOnHost, agents: readonly FenceAgen
     return cause ? brokenResult(observed, cause) : okResult(observed, 'a fence device is configured for each guest');
   });
 
-function findDisabledFencingCause(lab: Lab, { switchedOff }: PacemakerState): Problem | undefined {
+function findDisabledFencingCause(lab: Lab, cib: string, { switchedOff }: PacemakerState): Problem | undefined {
   const isOff = (property: string) => switchedOff.some(({ name }) => name === property);
   if (isOff('stonith-enabled')) {
-    const message = 'fencing is disabled in the cluster (stonith-enabled=false)';
-    return { name: 'stonith-disabled', message, fix: setPropertyFix(lab, 'stonith-enabled', 'true') };
+    const property = getNameInEffect(cib, 'stonith-enabled');
+    const message = `fencing is disabled in the cluster (${property}=false)`;
+    return { name: 'stonith-disabled', message, fix: setPropertyFix(lab, property, 'true') };
   }
   if (!isOff('maintenance-mode')) return undefined;
   const message = 'the cluster is in maintenance mode and will not fence failed nodes';
@@ -219,12 +225,13 @@ export const fenceTimingCheck = (lab: LabOnHost, agents: readonly FenceAgent[]):
       (sum, { timeout }) => sum + timeout,
       Math.max(...delays.map(({ delay }) => delay)),
     );
-    const timings = `${observed}; fencing takes up to ${maxFenceSeconds} s, stonith-timeout is ${clusterTimeout} s`;
+    const property = getNameInEffect(cib, 'stonith-timeout');
+    const timings = `${observed}; fencing takes up to ${maxFenceSeconds} s, ${property} is ${clusterTimeout} s`;
     if (maxFenceSeconds < clusterTimeout) return okResult(timings, 'one node will survive a network partition');
     const message =
-      `stonith-timeout is ${clusterTimeout} s, ` +
+      `${property} is ${clusterTimeout} s, ` +
       `but ${agents.map(({ name }) => name).join(' and ')} ` +
       `may take up to ${maxFenceSeconds} s, including the fencing delay`;
-    const fix = setPropertyFix(lab, 'stonith-timeout', `${maxFenceSeconds * 3}s`);
+    const fix = setPropertyFix(lab, property, `${maxFenceSeconds * 3}s`);
     return brokenResult(timings, { name: 'timeout-too-short', message, fix });
   });

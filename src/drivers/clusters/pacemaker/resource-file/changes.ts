@@ -9,9 +9,11 @@ import {
 } from '../../../../model/change.ts';
 import type { HostReaders, IsolatedCommandRunner } from '../../../../model/step.ts';
 import { ensureGuestSetup } from '../../../../steps/guest-setup.ts';
+import { joinWithAnd } from '../../../../util/text.ts';
 import { planCibUpdate, getClusterProperty, parseCibValues } from '../cib.ts';
 import type { LoadedResourceFile } from './source.ts';
 import { addResourceEffects } from './effects.ts';
+import { assertPropertiesAreRead } from './portable-properties.ts';
 import { getResourceFileText } from './scan.ts';
 import { assertSchemaAccepts } from './schema-errors.ts';
 import { getResourceFileName } from './user-configuration.ts';
@@ -49,6 +51,8 @@ async function planCopyUpdates(
     const changes = planCopyUpdate(file, desired, copy);
     const [write] = changes;
     const text = getResourceFileText(file.lab);
+    // A copy on disk may name a release that has since been upgraded.
+    if (cib !== undefined && !onDisk) assertPropertiesAreRead(desired, cib, text, name);
     // pcs and crm validate what they write.
     if (on && write?.is === 'file' && file.source.known && text.trim() !== '')
       await assertSchemaAccepts(readers.on(on), decodeText(write.after), text, name);
@@ -87,17 +91,16 @@ export const planResourceScriptRun = ({ source: { commands } }: ResourceFileCont
 export const includesCommandRun = (file: ResourceFileContext, changes: readonly Change[]) =>
   planResourceScriptRun(file).some((run) => changes.includes(run));
 
-/** Returns a notice if the file has commands that lab does not run. */
-export function describeSkippedCommands(
+/** Returns notices for the commands that lab does not run, and for the properties that it respells. */
+export function describeAdaptations(
   { lab }: ResourceFileContext,
-  { skipped }: LoadedResourceFile,
+  { skipped, translated = [] }: LoadedResourceFile,
 ): readonly string[] {
-  if (skipped.length === 0) return [];
-  const commands = skipped.join(', ');
-  return [
-    `skipping these commands in ${getResourceFileName(lab)} ` +
-      `because lab sets up and starts the cluster itself: ${commands}`,
-  ];
+  const file = getResourceFileName(lab);
+  const skipping =
+    `skipping these commands in ${file} ` + `because lab sets up and starts the cluster itself: ${skipped.join(', ')}`;
+  const translating = `${file}: treating ${joinWithAnd(translated)}, which all supported versions of Pacemaker accept`;
+  return [...(skipped.length > 0 ? [skipping] : []), ...(translated.length > 0 ? [translating] : [])];
 }
 
 /**
@@ -121,7 +124,7 @@ export async function previewFileChanges(
     ]);
   const loaded = await source.commands.dryRun(run);
   return [
-    ...describeSkippedCommands(file, loaded).map(noticeChange),
+    ...describeAdaptations(file, loaded).map(noticeChange),
     ...(await planCopyUpdates(file, readers, loaded.configuration, copies)),
   ];
 }

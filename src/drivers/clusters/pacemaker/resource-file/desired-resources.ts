@@ -72,14 +72,22 @@ const renderDeviceLocations = (lab: Lab, cib: string, ids: readonly string[]) =>
     ? [renderAllNodesConstraint('fencing-never-probed', ids, 'never')]
     : renderOptInConstraints(lab, cib, 'fencing-opted-in', ids);
 
-/** Returns the existing stonith-timeout, or else one that exceeds all delays and agent timeouts combined. */
-function getStonithTimeout(lab: Lab, agents: readonly FenceAgent[], cib: string): string {
+/** Returns a stonith-timeout that exceeds all delays and agent timeouts combined. */
+function getStonithTimeout(lab: Lab, agents: readonly FenceAgent[]): string {
   const delays = listFencingResources(lab, agents).reduce(
     (sum, resource) => sum + getFenceDelaySeconds(lab, resource.agent, resource.guest),
     0,
   );
   const agentSeconds = agents.reduce((sum, { timeout }) => sum + timeout, 0);
-  return getClusterProperty(parseCibValues(cib), 'stonith-timeout') ?? `${4 * agentSeconds + delays}s`;
+  return `${4 * agentSeconds + delays}s`;
+}
+
+/** Drops the properties that a CIB already has, under any of their names. */
+function omitExistingProperties(cib: string, properties: Readonly<Record<string, string>>): Record<string, string> {
+  const existing = parseCibValues(cib);
+  return Object.fromEntries(
+    Object.entries(properties).filter(([name]) => getClusterProperty(existing, name) === undefined),
+  );
 }
 
 /**
@@ -96,16 +104,10 @@ export function renderFencingCibConfig(
   cib = '<cib/>',
   fenced = lab.guests,
 ): string {
+  const timeout = { 'stonith-timeout': getStonithTimeout(lab, agents) };
   if (!usesManagedFencing(lab))
-    return renderCibConfiguration(
-      lab.guestCapabilities.mayStall ? { 'stonith-timeout': getStonithTimeout(lab, agents, cib) } : {},
-    );
-  const existing = parseCibValues(cib);
-  const properties = {
-    'stonith-enabled': 'true',
-    'no-quorum-policy': 'freeze',
-    'stonith-timeout': getStonithTimeout(lab, agents, cib),
-  };
+    return renderCibConfiguration(lab.guestCapabilities.mayStall ? omitExistingProperties(cib, timeout) : {});
+  const properties = { 'stonith-enabled': 'true', 'no-quorum-policy': 'freeze', ...timeout };
   const resources = listFencingResources(lab, agents).filter(({ guest }) =>
     fenced.some(({ name }) => name === guest.name),
   );
@@ -128,14 +130,11 @@ export function renderFencingCibConfig(
       level: renderXmlElement('fencing-level', { id: `${id}-level`, target: guest.name, index: level, devices: id }),
     };
   });
-  const values = Object.entries(properties).map(
-    ([name, value]) => [name, getClusterProperty(existing, name) ?? value] as const,
-  );
   const primitives = devices.map(({ resource }) => resource);
   const ids = resources.map(({ id }) => id);
   const checksum = computeFencingChecksum(parseCibValues(renderXmlElement('cib', {}, primitives)));
   return renderCibConfiguration(
-    { ...Object.fromEntries(values), [fencingChecksumProperty]: checksum },
+    { ...omitExistingProperties(cib, properties), [fencingChecksumProperty]: checksum },
     primitives,
     [...devices.map(({ location }) => location), ...renderDeviceLocations(lab, cib, ids)],
     agents.length > 1 ? devices.map(({ level }) => level) : [],

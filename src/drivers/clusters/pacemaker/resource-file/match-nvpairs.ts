@@ -1,4 +1,5 @@
 import { getChildElements, type Element, XmlElement } from '../../../../formats/xml.ts';
+import { isNameIgnored, toPortableName } from '../cluster/property-names.ts';
 
 const getParent = ({ parent }: Element) => (parent instanceof XmlElement ? parent : undefined);
 
@@ -6,7 +7,7 @@ const getParent = ({ parent }: Element) => (parent instanceof XmlElement ? paren
  * Returns a key for what an nvpair sets, such as a cluster property or a resource parameter. Returns undefined for
  * other elements, and for pairs in a set with a rule or score, because such sets are meant to compete with others.
  */
-function getSettingKey(pair: Element): string | undefined {
+function getSettingKey(pair: Element, release: string | undefined): string | undefined {
   const set = getParent(pair);
   const owner = set && getParent(set);
   const { name } = pair.attributes;
@@ -14,7 +15,9 @@ function getSettingKey(pair: Element): string | undefined {
     return undefined;
   // A score does not help a property set, because Pacemaker always reads cib-bootstrap-options first.
   if (set.attributes.score !== undefined && set.name !== 'cluster_property_set') return undefined;
-  return [owner.name, owner.attributes.uname ?? owner.attributes.id, set.name, name].join('/');
+  const hasSynonyms = set.name === 'cluster_property_set' && release !== undefined && !isNameIgnored(name, release);
+  const setting = hasSynonyms ? toPortableName(name) : name;
+  return [owner.name, owner.attributes.uname ?? owner.attributes.id, set.name, setting].join('/');
 }
 
 /**
@@ -22,11 +25,13 @@ function getSettingKey(pair: Element): string | undefined {
  * pairs up by name, so it would ignore one of the two.
  * @param cluster - all elements in the cluster's configuration
  * @param file - all elements in the file
+ * @param release - the cluster's Pacemaker release, which decides whether two names set the same property
  * @returns a map from each such cluster pair to its counterpart in the file
  */
 export function matchNvpairsByName(
   cluster: readonly Element[],
   file: readonly Element[],
+  release: string | undefined,
 ): ReadonlyMap<Element, Element> {
   const ids = new Set(file.map(({ attributes }) => attributes.id));
   const references = new Set(file.map(({ attributes }) => attributes['id-ref']));
@@ -34,12 +39,12 @@ export function matchNvpairsByName(
   const isShared = (pair: Element) => [pair, getParent(pair)].some((item) => references.has(item?.attributes.id ?? ''));
   // If the file sets the same thing twice, the first pair wins, as in Pacemaker.
   const bySetting = new Map(
-    file.toReversed().flatMap((pair) => (isShared(pair) ? [] : [[getSettingKey(pair), pair] as const])),
+    file.toReversed().flatMap((pair) => (isShared(pair) ? [] : [[getSettingKey(pair, release), pair] as const])),
   );
   bySetting.delete(undefined);
   return new Map(
     cluster.flatMap((pair) => {
-      const source = bySetting.get(getSettingKey(pair));
+      const source = bySetting.get(getSettingKey(pair, release));
       return source && !ids.has(pair.attributes.id) ? [[pair, source] as const] : [];
     }),
   );

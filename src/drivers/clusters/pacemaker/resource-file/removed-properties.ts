@@ -2,7 +2,7 @@ import { type Element, getChildElements } from '../../../../formats/xml.ts';
 import { type Diagnostic, InvalidInputError, type SourceLocation } from '../../../../model/errors.ts';
 import { createLocator } from '../../../../util/locator.ts';
 import { listSelfAndDescendants } from '../cib.ts';
-import { listCommandLines } from './script.ts';
+import { isPropertyCommand, listCommandLines } from './script.ts';
 
 /*
  * The cluster properties of Pacemaker 1 that the schema of Pacemaker 2 rejects (options-3.9.rng), and what replaces
@@ -77,7 +77,7 @@ export function listRemovedXmlProperties(configuration: Element, text: string, f
  */
 export function assertNoRemovedProperties(script: string, file: string, isCrmSyntax: boolean): void {
   const setsProperties = (command: string, isIndented: boolean) =>
-    /^(crm |pcs )?(configure )?property /.test(command) && (isCrmSyntax || !isIndented);
+    isPropertyCommand(command) && (isCrmSyntax || !isIndented);
   const diagnostics = listCommandLines(script, setsProperties).flatMap(({ line, text }) =>
     [...text.matchAll(/(?<![\w-])([\w-]+)=(?:"([^"]*)"|'([^']*)'|([^\s;'"]*))/g)].flatMap(
       ([, name = '', double, single, bare]) => {

@@ -1,5 +1,6 @@
 import type { Lab } from '../../../../config/lab.ts';
 import { filterLabToNodes } from '../../../../config/nodes.ts';
+import { listPropertyNames } from '../cluster/property-names.ts';
 import { fencingChecksumProperty } from '../fencing/checksum.ts';
 import { type UserFenceDevice, parseScriptFenceDevices, listFenceTargets } from '../fencing/user-devices.ts';
 
@@ -10,13 +11,19 @@ import { type UserFenceDevice, parseScriptFenceDevices, listFenceTargets } from 
 export const getResourceFileText = ({ resources }: Lab): string => resources?.text() ?? '';
 
 /** Matches comments in XML, in crm syntax and in scripts. Stopping at the next `<!--` keeps the search linear. */
-export const commentPattern = /<!--(?:(?!<!--)[^])*?-->|^[ \t]*#.*/gm;
+const commentPattern = /<!--(?:(?!<!--)[^])*?-->|^[ \t]*#.*/gm;
 
 const stripComments = (text: string) => text.replace(commentPattern, '');
 
-/** Whether a setting appears in the user's file, outside comments. */
-export const isMentionedInResourceFile = (lab: Lab, setting: string): boolean =>
-  stripComments(getResourceFileText(lab)).includes(setting);
+/** Replaces comments with spaces, preserving offsets. */
+export const blankResourceFileComments = (text: string): string =>
+  text.replace(commentPattern, (comment) => ' '.repeat(comment.length));
+
+/** Whether a setting appears in the user's file, outside comments. A cluster property may have any of its names. */
+export function isMentionedInResourceFile(lab: Lab, setting: string): boolean {
+  const text = stripComments(getResourceFileText(lab));
+  return listPropertyNames(setting).some((name) => text.includes(name));
+}
 
 /**
  * Lists the resource IDs that the user's file defines. Empty for an export from a lab, which includes lab's IDs.

@@ -35,6 +35,9 @@ export function listCommandLines(
     .flatMap(({ first, last }) => lines.slice(first - 1, last).map((text, n) => ({ line: first + n, text })));
 }
 
+/** Whether a normalised pcs or crm command, or a line of crm syntax, is about cluster properties. */
+export const isPropertyCommand = (command: string): boolean => /^(crm |pcs )?(configure )?property /.test(command);
+
 /** Strips sudo, the program's directory and, for pcs and crm, the options, so that subcommands can be matched. */
 export function normalizeCommand(command: string): string {
   const bare = command.trim().replace(/^(sudo (-\w+ )*)?(\/\S*\/)?/, '');

@@ -13,6 +13,7 @@ import type { IsolatedCommandRunner } from '../../../../model/step.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { initialCibFile, parseCibConfiguration, mergeCibConfigurations, listSelfAndDescendants } from '../cib.ts';
 import { detectResourceFileFormat, assertHasCommands, assertIsScript } from './format.ts';
+import { describeTranslations, translateScriptProperties } from './portable-properties.ts';
 import { assertNoRemovedProperties } from './removed-properties.ts';
 import { type ReplacedDevicesSummary, summarizeReplacedDevices } from '../fencing/replaced-devices.ts';
 import runOnCibCopyScript from './run-on-cib-copy.sh';
@@ -64,6 +65,8 @@ export interface LoadedResourceFile {
   readonly replaced: ReplacedDevicesSummary;
   /** The first few words of each skipped command. */
   readonly skipped: readonly string[];
+  /** The cluster properties that were respelled for the guests' Pacemaker. Older versions of lab did not. */
+  readonly translated?: readonly string[];
   /** Set if every command was checked. lab 1.2.0 checked only the script's exit code. */
   readonly isVerified?: true;
 }
@@ -91,20 +94,17 @@ export interface ResourceFileSource {
  * @param result - the `<configuration>` that the commands produced; omitted if the file is XML
  * @throws InvalidInputError
  */
-const load = (
+function load(
   lab: Lab,
   agents: readonly FenceAgent[],
   result?: string,
   skipped: readonly string[] = [],
-): LoadedResourceFile => ({
-  configuration: renderUserConfiguration(lab, agents, result),
-  replaced: summarizeReplacedDevices(
-    lab,
-    agents,
-    parseUserConfiguration(result ?? getResourceFileText(lab), getResourceFileName(lab)),
-  ),
-  skipped,
-});
+): LoadedResourceFile {
+  const configuration = renderUserConfiguration(lab, agents, result);
+  const original = parseUserConfiguration(result ?? getResourceFileText(lab), getResourceFileName(lab));
+  const replaced = summarizeReplacedDevices(lab, agents, original);
+  return { configuration, replaced, skipped, translated: describeTranslations(original) };
+}
 
 /**
  * Creates the source for the `cluster.resources` file.
@@ -134,7 +134,7 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   if (!fencing.replace) assertNoExternalDevices(lab, text);
   // crm would duplicate the nodes if their IDs in the file differ from those in the scratch CIB.
   const copy = renderScratchCib(lab, agents, format === 'crm-show' && /^node\s/m.test(text) ? [] : lab.guests);
-  const script = format === 'crm-show' ? fixCrmShowOutput(text) : text;
+  const { text: script, translated } = translateScriptProperties(format === 'crm-show' ? fixCrmShowOutput(text) : text);
   const launch = prepareScriptLaunch(script);
   const launcher = wrapUserProgramArgv('env', ...launch.interpreter);
   const argv = sh(
@@ -154,7 +154,8 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const loadResult = (result: CommandResult): LoadedResourceFile => {
     const { cib, skipped } = validateScriptRun(file, script, result);
     const changes = extractUserChanges(copy, restoreNonAsciiCharacters(cib, script), file);
-    return { ...load(lab, agents, changes, skipped), isVerified: true };
+    const loaded = load(lab, agents, changes, skipped);
+    return { ...loaded, translated: [...translated, ...(loaded.translated ?? [])], isVerified: true };
   };
   const act = async (host: Host) => {
     const loaded = loadResult(await runToExit(host, buildIsolatedArgv(argv), { input, timeoutMs }));

@@ -38,7 +38,7 @@ import {
   planFileChanges,
   planResourceScriptRun,
   includesCommandRun,
-  describeSkippedCommands,
+  describeAdaptations,
   previewFileChanges,
 } from './changes.ts';
 import {
@@ -232,7 +232,7 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
     const desired = loaded ? listSelfAndDescendants(parseUserConfiguration(loaded.configuration, 'the CIB')) : [];
     const notes = [
-      ...(loaded ? [...describeSkippedCommands(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
+      ...(loaded ? [...describeAdaptations(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
       ...describeAlteredValues(desired, configured),
       ...file.restarts.values(),
       ...(await readFencingMistakes(file, { ...readers, host: guest })),

@@ -14,6 +14,7 @@ import {
   isDeviceReplaced,
 } from '../fencing/user-devices.ts';
 import { listRemovedXmlProperties } from './removed-properties.ts';
+import { type PropertyTranslation, translateProperties } from './portable-properties.ts';
 import { listDuplicateIds } from './schema-errors.ts';
 import { storageResourceIds, renderFencingCibConfig, renderStorageCibConfig } from './desired-resources.ts';
 import { hasCompleteClusterConfig, getResourceFileText } from './scan.ts';
@@ -84,17 +85,38 @@ const listSchemaErrors = (root: Element, text: string, file: string): Diagnostic
 ];
 
 /** Whether a property would break this lab's cluster. */
-function isIncompatibleProperty(lab: Lab, name: string, value: string | undefined): boolean {
+function isIncompatibleProperty(lab: Lab, name: string, value: string): boolean {
   // This property makes Pacemaker exit on any node that is not running sbd.
   if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return true;
   // An export from a small cluster has the short dc-deadtime, which lab extends in a large one.
   return getExtendedDcDeadtime(lab) !== undefined && name === 'dc-deadtime' && value === initialDcDeadtime;
 }
 
+/** An error in the user's file, without its location. */
+type FileError = Omit<Diagnostic, 'place'>;
+
+/**
+ * Adapts one cluster property to the lab.
+ * @returns the nvpair's XML, an error, or undefined if the property is dropped
+ */
+function adaptProperty(lab: Lab, pair: Element, translation: PropertyTranslation): string | FileError | undefined {
+  if (translation.is === 'overridden') return undefined;
+  if (translation.is === 'ambiguous') return { message: translation.message, hint: 'use the same name in both sets' };
+  const { name, value } = translation;
+  if (generatedProperties.test(name) || isIncompatibleProperty(lab, name, value)) return undefined;
+  if (lab.storage && name === 'stonith-enabled') {
+    const message = 'fencing cannot be disabled because the shared disk requires it';
+    // The shared storage step writes `true`, so a synonym would be rewritten on every run.
+    return isCibFalse(value) ? { message, hint: 'remove this line, or set storage to "none" in lab.yaml' } : undefined;
+  }
+  const isReference = pair.attributes['id-ref'] !== undefined;
+  return renderXmlElement(pair.name, isReference ? pair.attributes : { ...pair.attributes, name, value });
+}
+
 /**
  * Adapts the user's `<configuration>` to the lab. Drops nodes that are not guests, properties set by Pacemaker and
  * elements created by lab: exports contain all three, and would bring back removed guests. External fence devices
- * are rejected or replaced.
+ * are rejected or replaced, and cluster properties get their portable spelling.
  * @param result - the `<configuration>` that the file's commands produced; omitted if the file is XML
  * @returns the `<configuration>` XML to apply
  * @throws InvalidInputError
@@ -107,7 +129,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const unknownNodes = new Set(
     all.filter((item) => isUnknownNode(lab, item)).map(({ attributes }) => attributes.uname),
   );
-  const propertyElements = new Set(getChildElements(root, 'crm_config').flatMap(listSelfAndDescendants));
+  const properties = translateProperties(root);
   const managedIds = new Set(listExportedManagedIds(root));
   const reservedIds = getReservedIds(lab, agents);
   const unavailableIds = listUnavailableStorageIds(lab).filter((id) => !all.some((item) => item.attributes.id === id));
@@ -115,23 +137,19 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
   const diagnostics = result === undefined ? listSchemaErrors(root, text, file) : [];
   const locate = createLocator(text, file);
   const render = (item: Element): string | undefined => {
-    const { id = '', name = '', value } = item.attributes;
-    const isGenerated = generatedProperties.test(name) && propertyElements.has(item);
-    if (isUnknownNode(lab, item) || isGenerated || managedIds.has(id) || unused.has(item)) return undefined;
-    if (isIncompatibleProperty(lab, name, value)) return undefined;
+    const { id = '' } = item.attributes;
+    if (isUnknownNode(lab, item) || managedIds.has(id) || unused.has(item)) return undefined;
     const addError = (message: string, hint?: Hint) =>
       diagnostics.push({ place: result === undefined ? locate(item.start) : { file }, message, hint });
-    const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.has(attribute));
-    if (unknownNode) addError(`unknown node "${unknownNode}": lab.yaml defines no guest with that name`);
+    const translation = properties.get(item);
+    const property = translation && adaptProperty(lab, item, translation);
+    if (translation && property === undefined) return undefined;
     if (reservedIds.has(id))
       addError(`ID "${id}" is reserved for configuration that lab generates`, reservedIds.get(id));
-    if (lab.storage && name === 'stonith-enabled' && isCibFalse(value))
-      addError(
-        'fencing cannot be disabled because the shared disk requires it',
-        'remove this line, or set storage to "none" in lab.yaml',
-      );
-    // The shared storage step writes `true`, so a synonym would be rewritten on every run.
-    else if (lab.storage && name === 'stonith-enabled') return undefined;
+    if (typeof property === 'string') return property;
+    if (property) addError(property.message, property.hint);
+    const unknownNode = Object.values(item.attributes).find((attribute) => unknownNodes.has(attribute));
+    if (unknownNode) addError(`unknown node "${unknownNode}": lab.yaml defines no guest with that name`);
     const absent = Object.values(item.attributes).find((attribute) => unavailableIds.includes(attribute));
     if (absent)
       addError(

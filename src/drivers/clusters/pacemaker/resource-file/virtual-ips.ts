@@ -2,7 +2,7 @@ import type { Lab } from '../../../../config/lab.ts';
 import { listGuestNics } from '../../../../config/networks.ts';
 import { InvalidInputError } from '../../../../model/errors.ts';
 import { createLocator } from '../../../../util/locator.ts';
-import { commentPattern } from './scan.ts';
+import { blankResourceFileComments } from './scan.ts';
 
 /** In XML, matches from the start of an IPaddr or IPaddr2 primitive to a point within it. */
 const insideXmlPrimitive = String.raw`<primitive\s[^<>]*\btype=["']IPaddr2?["'](?:(?!</?primitive)[^])*?`;
@@ -15,7 +15,7 @@ const virtualIpPatterns = [
 ];
 
 function findVirtualIps(text: string): readonly { readonly address: string; readonly offset: number }[] {
-  const code = text.replace(commentPattern, (comment) => ' '.repeat(comment.length));
+  const code = blankResourceFileComments(text);
   return virtualIpPatterns
     .flatMap((pattern) => [...code.matchAll(pattern)])
     .map(({ groups, indices }) => ({ address: groups?.ip ?? '', offset: indices?.groups?.ip?.[0] ?? 0 }));
