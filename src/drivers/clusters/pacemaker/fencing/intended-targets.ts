@@ -1,33 +1,11 @@
 import { distance } from 'fastest-levenshtein';
+import { type HostListEntry, listHostEntries } from './host-lists.ts';
 import type { UserFenceDevice } from './user-devices.ts';
 
 /*
  * Infers which nodes a fence device is meant for. Its host list is not enough, because the list may be the very
  * thing that is wrong.
  */
-
-/** A node's entry in a device's host list or host map. */
-export interface HostListEntry {
-  readonly option: string;
-  readonly host: string;
-}
-
-/** Lists the hosts that a device claims to fence. cluster-glue agents use `hostname` or `hostlist` for this. */
-export function listHostEntries({ options }: UserFenceDevice): readonly HostListEntry[] {
-  const values = new Map(options.toReversed());
-  const list = (...names: readonly string[]) =>
-    names.flatMap((option) => {
-      // In a map, commas separate a host's ports.
-      const hosts =
-        values
-          .get(option)
-          ?.replace(/[:=][^\s;]*/g, '')
-          .match(/[^\s,;]+/g) ?? [];
-      return hosts.map((host) => ({ option, host }));
-    });
-  const entries = list('pcmk_host_list', 'pcmk_host_map');
-  return entries.length > 0 ? entries : list('hostname', 'hostlist');
-}
 
 const getOnlyItem = <T>(items: readonly T[]) => (items.length === 1 ? items[0] : undefined);
 
@@ -39,7 +17,8 @@ function findNamedNode(text: string, nodes: readonly string[]): string | undefin
 
 /** Finds the node that a possibly misspelt host name stands for. `node3` is no closer to `node1` than to `node2`. */
 export function resolveHostEntry({ host }: HostListEntry, nodes: readonly string[]): string | undefined {
-  const findWithin = (edits: number) => getOnlyItem(nodes.filter((node) => distance(host, node) <= edits));
+  const findWithin = (edits: number) =>
+    getOnlyItem(nodes.filter((node) => distance(host.toLowerCase(), node.toLowerCase()) <= edits));
   return findWithin(0) ?? findNamedNode(host, nodes) ?? findWithin(1) ?? findWithin(2);
 }
 
@@ -54,7 +33,7 @@ export function listIntendedTargets(
   const banned = getOnlyItem([...new Set(bannedFrom)]);
   // A name and a ban that agree outweigh the host list, which may have been copied from another device.
   if (named !== undefined && named === banned) return [named];
-  const entries = listHostEntries(device);
+  const entries = listHostEntries(device.options);
   const listed = [...new Set(entries.flatMap((entry) => resolveHostEntry(entry, nodes) ?? []))];
   if (listed.length > 0) return listed;
   const hinted = named ?? banned;

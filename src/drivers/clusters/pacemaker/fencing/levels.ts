@@ -1,7 +1,9 @@
 import { type Problem, createCommandFix, type Fix } from '../../../checks/check.ts';
 import { type Element, findElement, getChildElements, renderXmlElement } from '../../../../formats/xml.ts';
+import { compilePosixRegex } from '../../../../formats/posix-regex.ts';
 import { quoteArgv } from '../../../../model/quote.ts';
 import { listFailuresOf, type PacemakerState } from '../crm-mon.ts';
+import { isSameNodeName } from './host-lists.ts';
 
 /* If a node has fencing levels, only their devices are used, and every device in a level must succeed. */
 
@@ -12,14 +14,41 @@ export function createRemoveDeviceFix(id: string, where: string): Fix {
   return { message: `remove ${id} along with its constraints and fencing levels`, command, where };
 }
 
-/** Pacemaker's patterns are POSIX extended regular expressions, which JavaScript reads alike for host names. */
-function appliesTo({ attributes: { target, 'target-pattern': pattern } }: Element, node: string): boolean {
-  return target === node || (pattern !== undefined && new RegExp(pattern).test(node));
+/** Unlike a name, a pattern is case-sensitive. The fencer takes an invalid one to match no node. */
+function matchesPattern(pattern: string, node: string): boolean {
+  try {
+    return compilePosixRegex(pattern).test(node);
+  } catch (error) {
+    if (error instanceof SyntaxError) return false;
+    throw error;
+  }
 }
 
-/** Lists the fencing levels that the CIB defines for a node. */
-const listLevels = (configuration: Element, node: string) =>
-  getChildElements(findElement(configuration, 'fencing-topology')).filter((level) => appliesTo(level, node));
+/** The fencer considers only permanent attributes, compares them exactly, and ignores rules and references. */
+const hasNodeAttribute = (configuration: Element, node: string, name?: string, value?: string) =>
+  getChildElements(findElement(configuration, 'nodes'), 'node')
+    .filter(({ attributes }) => attributes.uname === node)
+    .flatMap((item) => getChildElements(item, 'instance_attributes'))
+    .flatMap((set) => getChildElements(set, 'nvpair'))
+    .some(({ attributes }) => attributes.name === name && attributes.value === value);
+
+/** Whether a level targets a node (`topology_matches` in daemons/fenced/fenced_remote.c). */
+function appliesTo(configuration: Element, { attributes }: Element, node: string): boolean {
+  const { target, 'target-pattern': pattern, 'target-attribute': name, 'target-value': value } = attributes;
+  if (target !== undefined) return isSameNodeName(target, node);
+  if (pattern !== undefined) return matchesPattern(pattern, node);
+  return hasNodeAttribute(configuration, node, name, value);
+}
+
+/**
+ * Lists the fencing levels that the fencer may use for a node. Levels with the node's exact name hide all others.
+ * Without those, it picks any one of the targets that match.
+ */
+function listLevels(configuration: Element, node: string): readonly Element[] {
+  const levels = getChildElements(findElement(configuration, 'fencing-topology'));
+  const named = levels.filter(({ attributes }) => attributes.target === node);
+  return named.length > 0 ? named : levels.filter((level) => appliesTo(configuration, level, node));
+}
 
 /**
  * Whether the CIB settles which devices fence a node. If not, any of them may be needed: `stonith_admin

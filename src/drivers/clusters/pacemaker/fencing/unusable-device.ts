@@ -4,7 +4,8 @@ import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import { findElementsByTag, getElementId, parseCibScore } from '../cib-attributes.ts';
 import type { PacemakerState } from '../crm-mon.ts';
-import { listHostEntries, listIntendedTargets, resolveHostEntry } from './intended-targets.ts';
+import { isSameNodeName, listHostEntries } from './host-lists.ts';
+import { listIntendedTargets, resolveHostEntry } from './intended-targets.ts';
 import { listSelfAndParents } from '../resource-file/links.ts';
 import { parseFenceDevice, type UserFenceDevice } from './user-devices.ts';
 
@@ -41,8 +42,8 @@ interface FenceTarget {
 
 /** Finds the host list entry that should name the node. */
 export function findWrongHostEntry(device: PlacedFenceDevice, { node, state }: FenceTarget): Problem | undefined {
-  const entries = listHostEntries(device);
-  if (entries.some(({ host }) => host === node)) return undefined;
+  const entries = listHostEntries(device.options);
+  if (entries.some(({ host }) => isSameNodeName(host, node))) return undefined;
   const entry = entries.find(
     (candidate) => entries.length === 1 || resolveHostEntry(candidate, [...state.nodeIds.keys()]) === node,
   );
@@ -82,7 +83,9 @@ export function findBlockingConfig(
     const problem = `location constraints ban ${id} from all other nodes`;
     return toCause('fencing-resource-banned', problem, createUnbanFix(device, node, peer));
   }
-  const isOptedIn = locations.some((item) => peers.includes(item.attributes.node ?? '') && !isBan(item));
+  const isOptedIn = locations.some(
+    (item) => peers.some((name) => isSameNodeName(item.attributes.node, name)) && !isBan(item),
+  );
   if (!state.isOptIn || isOptedIn) return undefined;
   const xml = renderXmlElement('rsc_location', { id: `${id}-on-${allowedPeer}`, rsc: id, node: allowedPeer, score: 0 });
   const allow = ['cibadmin', '--create', '--scope', 'constraints', '--xml-text', xml] as const;
@@ -127,7 +130,7 @@ function createUnbanFix({ id, targets, bannedFrom, locations }: PlacedFenceDevic
   });
   const edits = locations.flatMap((location) => {
     const bans = [location, ...getChildElements(location, 'rule')].filter(
-      (item) => isBan(item) && (item.attributes.node ?? getRuleNode(item) ?? peer) === peer,
+      (item) => isBan(item) && isSameNodeName(item.attributes.node ?? getRuleNode(item) ?? peer, peer),
     );
     if (bans.length > 0 && getElementId(location).startsWith('cli-ban-'))
       return { message: `remove the constraint ${getElementId(location)}`, command: cibadmin('--delete', location) };

@@ -11,6 +11,7 @@ import { listGuestNics } from '../../../../config/networks.ts';
 import type { FenceAgentOptions, FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { renderPrimitive, listSelfAndDescendants } from '../cib.ts';
 import { getFenceOperationTimeouts } from './delay.ts';
+import { isSameNodeName, listHostEntries } from './host-lists.ts';
 import type { Hint } from '../../../../model/hint.ts';
 
 /*
@@ -190,21 +191,10 @@ export function parseScriptFenceDevices(script: string): readonly UserFenceDevic
   return [...inCommands, ...inXml];
 }
 
-const getOption = ({ options }: UserFenceDevice, name: string) => options.find(([entry]) => entry === name)?.[1];
-
-/**
- * Lists the nodes that a device fences. cluster-glue agents use `hostname` or `hostlist` for this. A device with no
- * host list fences all nodes.
- */
-export function listFenceTargets({ guests }: Lab, device: UserFenceDevice): readonly Guest[] {
-  const listNodeNames = (...options: readonly string[]) =>
-    options
-      .flatMap((option) => getOption(device, option)?.match(/[^\s,;]+/g) ?? [])
-      .map((entry) => entry.split(/[:=]/)[0]);
-  const names = [listNodeNames('pcmk_host_list', 'pcmk_host_map'), listNodeNames('hostname', 'hostlist')].find(
-    (list) => list.length > 0,
-  );
-  return guests.filter(({ name }) => names?.includes(name) ?? true);
+/** Lists the nodes that a device fences. A device with no host list fences all nodes. */
+export function listFenceTargets({ guests }: Lab, { options }: UserFenceDevice): readonly Guest[] {
+  const entries = listHostEntries(options);
+  return guests.filter(({ name }) => entries.length === 0 || entries.some(({ host }) => isSameNodeName(host, name)));
 }
 
 /**

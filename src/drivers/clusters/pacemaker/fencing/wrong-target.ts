@@ -4,6 +4,7 @@ import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import { listSelfAndDescendants } from '../cib.ts';
+import { findHostMapEntry, isSameNodeName, parseHostMap, renderHostMap } from './host-lists.ts';
 import { type UserFenceDevice, parseFenceDevice } from './user-devices.ts';
 import type { Element } from '../../../../formats/xml.ts';
 
@@ -25,15 +26,18 @@ function createWrongOptionCause(message: string, where: string, id: string, opti
 function findWrongDomain(lab: Lab, { id, options }: UserFenceDevice, node: string): Problem | undefined {
   const values = new Map(options.toReversed());
   const targetOption = ['port', 'plug', 'domain'].find((name) => values.has(name));
-  const entries = (values.get('pcmk_host_map') ?? '').split(/[;\s]+/).map((entry) => entry.split(/[:=]/));
-  const target = values.get(targetOption ?? '') ?? entries.find(([name]) => name === node)?.[1] ?? node;
+  const entries = parseHostMap(values.get('pcmk_host_map'));
+  // Unlike a node's name, a domain's is case-sensitive.
+  const target = values.get(targetOption ?? '') ?? findHostMapEntry(entries, node)?.port ?? node;
   const guest = lab.guests.find(({ name, uuid }) => target === name || target === uuid);
   if (guest?.name === node) return undefined;
   const names = lab.guests.map(({ name }) => name);
   const consequence = guest
     ? `so it would fence ${guest.name} instead`
     : `but the only guests are ${joinWithAnd(names)}`;
-  const map = entries.flatMap(([name = '']) => (name === '' ? [] : `${name}:${name}`)).join(';');
+  const map = renderHostMap(
+    entries.map(({ host }) => ({ host, port: names.find((name) => isSameNodeName(host, name)) ?? host })),
+  );
   const message = `${id} maps ${node} to ${target}, ${consequence}`;
   if (targetOption) return createWrongOptionCause(message, node, id, targetOption);
   // One command corrects the map for all nodes, so they share their fix.
@@ -50,12 +54,14 @@ function findWrongBmc(
 ): Problem | undefined {
   const optionsByGuest = new Map(lab.guests.map((guest) => [guest.name, agent.options(lab, guest)]));
   // A PDU's host map assigns an outlet to each node.
-  const map = new Map(options).get('pcmk_host_map')?.split(/[;\s]+/) ?? [];
-  const entry = map.find((mapping) => mapping.startsWith(`${node}:`));
-  const expectedEntry = optionsByGuest.get(node)?.pcmk_host_map;
-  if (entry !== undefined && expectedEntry !== undefined && entry !== expectedEntry) {
-    const corrected = map.map((mapping) => (mapping === entry ? String(expectedEntry) : mapping)).join(';');
-    const message = `${id} has ${entry} in pcmk_host_map, but the correct entry is ${String(expectedEntry)}`;
+  const map = parseHostMap(options.find(([name]) => name === 'pcmk_host_map')?.[1]);
+  const entry = findHostMapEntry(map, node);
+  const [expectedEntry] = parseHostMap(optionsByGuest.get(node)?.pcmk_host_map?.toString());
+  if (entry && expectedEntry && entry.port !== expectedEntry.port) {
+    const corrected = renderHostMap(map.map((mapping) => (mapping === entry ? expectedEntry : mapping)));
+    const message =
+      `${id} has ${renderHostMap([entry])} in pcmk_host_map, ` +
+      `but the correct entry is ${renderHostMap([expectedEntry])}`;
     return createWrongOptionCause(message, node, id, 'pcmk_host_map', corrected);
   }
   for (const [name, value] of options) {

@@ -14,6 +14,7 @@ import {
   isDeviceReplaced,
 } from '../fencing/user-devices.ts';
 import { listRemovedXmlProperties } from './removed-properties.ts';
+import { isSameNodeName } from '../fencing/host-lists.ts';
 import { type PropertyTranslation, translateProperties } from './portable-properties.ts';
 import { listDuplicateIds } from './schema-errors.ts';
 import { storageResourceIds, renderFencingCibConfig, renderStorageCibConfig } from './desired-resources.ts';
@@ -75,8 +76,17 @@ function getReservedIds(lab: Lab, agents: readonly FenceAgent[]): ReadonlyMap<st
   return hints;
 }
 
-const isUnknownNode = (lab: Lab, { name, attributes: { type, uname } }: Element): boolean =>
-  name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
+const findGuestName = ({ guests }: Lab, uname: string | undefined) =>
+  guests.find(({ name }) => isSameNodeName(uname, name))?.name;
+
+const isClusterNode = ({ name, attributes }: Element) => name === 'node' && attributes.type !== 'remote';
+
+const isUnknownNode = (lab: Lab, item: Element): boolean =>
+  isClusterNode(item) && findGuestName(lab, item.attributes.uname) === undefined;
+
+/** Returns an element's attributes. A node gets its guest's spelling, so that it merges with the cluster's entry. */
+const adaptAttributes = (lab: Lab, item: Element) =>
+  isClusterNode(item) ? { ...item.attributes, uname: findGuestName(lab, item.attributes.uname) } : item.attributes;
 
 /** Lists what Pacemaker's schema would reject in an XML file, as far as lab can tell without a cluster. */
 const listSchemaErrors = (root: Element, text: string, file: string): Diagnostic[] => [
@@ -160,7 +170,7 @@ export function renderUserConfiguration(lab: Lab, agents: readonly FenceAgent[],
     const risk = device && describeExternalDeviceRisk(lab, device);
     const isReplaced = device && isDeviceReplaced(lab, agents, device);
     if (!device || (risk === undefined && !isReplaced))
-      return renderXmlElement(item.name, item.attributes, getChildElements(item).map(render));
+      return renderXmlElement(item.name, adaptAttributes(lab, item), getChildElements(item).map(render));
     const substitute = isReplaced
       ? renderReplacementDevice(lab, agents, device)
       : { message: risk ?? '', hint: replaceDeviceHint };
