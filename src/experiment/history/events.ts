@@ -1,5 +1,5 @@
 import type { ClusterView } from '../../drivers/clusters/view.ts';
-import { parseAgentActions, type AgentAction, type AgentActionLogEntry } from './actions.ts';
+import { type AgentActionLogEntry, type LoggedResult, parseLoggedResults } from './actions.ts';
 import type { ReportLogEntry } from './log-entry.ts';
 import { findAgentErrorLines } from './error-lines.ts';
 import { elideMiddle } from '../../model/excerpt.ts';
@@ -33,7 +33,7 @@ const actionsByState: Readonly<Record<string, string>> = {
 
 /** The cluster stack's parsers for journal lines. Both are undefined if there is no cluster. */
 export interface JournalParsers {
-  /** Parses a line of a guest's journal as a cluster event. Returns undefined for unrelated lines. */
+  /** Parses a line of a guest's journal as a cluster event other than a failure. Undefined for unrelated lines. */
   readonly parseEvent?: (line: string, guest: string) => ClusterEvent | undefined;
   /** Parses a line of a guest's journal as part of an agent call. Returns undefined for unrelated lines. */
   readonly parseAction?: (line: string) => AgentActionLogEntry | undefined;
@@ -75,15 +75,36 @@ export function createEventLineFilter({ parseEvent, parseAction }: JournalParser
   };
 }
 
-/** Returns every state change that the guests logged. Unlike `parseClusterEvents`, this does not reconcile them. */
-export const listLoggedEvents = (
+function toFailureEvent({ node, action: { resource, action, result = '', output } }: LoggedResult): ClusterEvent {
+  const failure = {
+    operation: action,
+    result: escapeControlCharacters(result),
+    ...(output && { output: escapeControlCharacters(output) }),
+  };
+  return { guest: node, resource, state: 'failed', failure };
+}
+
+/** Creates a parser for the lines of a log. One line does not always show whether an action has failed. */
+function createEventParser(
   log: readonly ReportLogEntry[],
-  { parseEvent }: JournalParsers,
-): readonly LoggedClusterEvent[] =>
-  log.flatMap(({ at, from, text }) => {
-    const event = parseEvent?.(text, from);
-    return event ? { at, guest: event.guest, resource: event.resource, state: event.state } : [];
+  { parseEvent, parseAction }: JournalParsers,
+): (line: ReportLogEntry) => ClusterEvent | undefined {
+  const failed = parseLoggedResults(log, parseAction).filter(({ action }) => action.isFailure);
+  const failures = new Map(failed.map((result) => [result.line, toFailureEvent(result)]));
+  return (line) => failures.get(line) ?? parseEvent?.(line.text, line.from);
+}
+
+/** Returns every state change that the guests logged. Unlike `parseClusterEvents`, this does not reconcile them. */
+export function listLoggedEvents(
+  log: readonly ReportLogEntry[],
+  parsers: JournalParsers,
+): readonly LoggedClusterEvent[] {
+  const parseLine = createEventParser(log, parsers);
+  return log.flatMap((line) => {
+    const event = parseLine(line);
+    return event ? { at: line.at, guest: event.guest, resource: event.resource, state: event.state } : [];
   });
+}
 
 /** A start, stop, promote or demote action. */
 export interface LoggedAction {
@@ -121,7 +142,7 @@ const partitionWindowMs = 2000;
 export function parseClusterEvents(
   log: readonly ReportLogEntry[],
   initialEvents: readonly ClusterEvent[],
-  { parseEvent, parseAction }: JournalParsers,
+  parsers: JournalParsers,
 ): readonly TimedClusterEvent[] {
   const getKey = ({ guest, resource }: ClusterEvent) => (resource === undefined ? guest : `${resource} ${guest}`);
   const states = new Map(initialEvents.map((event) => [getKey(event), event.state]));
@@ -131,9 +152,11 @@ export function parseClusterEvents(
     states.set(getKey(event), event.state);
     events.push({ at, ...event });
   };
-  const reported = log.flatMap(({ at, from, text }) => {
+  const parseLine = createEventParser(log, parsers);
+  const reported = log.flatMap((line) => {
+    const { at, from, text } = line;
     const bootEvent = isBoot(text) ? ({ guest: from, state: 'booting' } as const) : undefined;
-    const event = states.has(from) ? (bootEvent ?? parseEvent?.(text, from)) : parsePowerFault(text);
+    const event = states.has(from) ? (bootEvent ?? parseLine(line)) : parsePowerFault(text);
     return event && states.has(event.guest) ? [{ at, from, event }] : [];
   });
   const fenceEvents = reported.filter(({ event }) => event.state === 'fenced');
@@ -171,20 +194,7 @@ export function parseClusterEvents(
       for (const [resource, guest] of [...states.keys()].map((key) => key.split(' ')))
         if (guest === event.guest) add(at, { guest, resource, state: 'stopped' });
   }
-  const failed = parseAgentActions(log, parseAction).filter(({ isFailure }) => isFailure);
-  return events.map((event) => attachAgentOutput(event, failed));
-}
-
-/** Adds the failed action's output to a failure event. */
-function attachAgentOutput(event: TimedClusterEvent, failed: readonly AgentAction[]): TimedClusterEvent {
-  const { at, guest, resource, failure } = event;
-  if (!failure) return event;
-  const endsAtEvent = (action: AgentAction) => Math.abs(action.at + (action.ms ?? 0) - at) < 1;
-  const output = failed.find(
-    (other) => other.guest === guest && other.resource === resource && endsAtEvent(other),
-  )?.output;
-  const result = escapeControlCharacters(failure.result);
-  return { ...event, failure: { ...failure, result, ...(output && { output: escapeControlCharacters(output) }) } };
+  return events;
 }
 
 /** The maximum number of characters that a verdict quotes from one line. */

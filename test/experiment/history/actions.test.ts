@@ -73,9 +73,11 @@ test.each([
   ['ok', 'OK', 0, false],
   ['error', 'Error occurred', 1, true],
   ['not installed', 'Not installed', 5, true],
-  ['not running', 'Not running', 7, true],
+  ['not running', 'Not running', 7, false],
   ['promoted', 'Promoted', 8, false],
   ['promoted (failed)', 'Failed in promoted role', 9, true],
+  ['OCF_DEGRADED', 'Service is active but might fail soon', 190, false],
+  ['promoted (degraded)', 'Service is promoted but might fail soon', 191, false],
   ['Timed Out after 3s (Resource agent did not complete within 3s)', 'Timed out after 3s', undefined, true],
 ])('the results "%s" (Pacemaker 2.1) and "%s" (3.0) map to exit code %s', (v2Result, v3Result, code, isFailure) => {
   for (const result of [v2Result, v3Result])

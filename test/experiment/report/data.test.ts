@@ -5,11 +5,16 @@ import {
   renderTimelineLog,
   markHousekeepingEntries,
 } from '../../../src/experiment/report/data.ts';
-import { parseClusterEvents, describeClusterEvent } from '../../../src/experiment/history/events.ts';
+import {
+  buildInitialEvents,
+  parseClusterEvents,
+  describeClusterEvent,
+} from '../../../src/experiment/history/events.ts';
 import type { TimelineLane } from '../../../src/experiment/report/lanes.ts';
 import { parsePacemakerEvent } from '../../../src/experiment/clusters/pacemaker/events.ts';
 import { parsePacemakerActionLine } from '../../../src/experiment/clusters/pacemaker/actions.ts';
 
+const parsers = { parseEvent: parsePacemakerEvent, parseAction: parsePacemakerActionLine };
 const reportInput: ExperimentReportInput = {
   passed: true,
   failures: [],
@@ -49,13 +54,7 @@ test('lanes show where a resource ran and in which role, even before the first l
     [7, 'frederick', controld('Requesting local execution of promote operation for tally on frederick')],
     [8, 'frederick', controld('Result of promote operation for tally on frederick: ok')],
   );
-  expect(
-    buildReportData(
-      reportInput,
-      { ...recording, initialView, journals },
-      { parseEvent: parsePacemakerEvent },
-    ).lanes.map(formatLane),
-  ).toEqual([
+  expect(buildReportData(reportInput, { ...recording, initialView, journals }, parsers).lanes.map(formatLane)).toEqual([
     'molly: in the cluster 0-9',
     'frederick: in the cluster 0-9',
     'tally on molly: promoted 0-6, demoting 6-7, started 7-9',
@@ -81,13 +80,7 @@ test('a fenced guest runs no resources and then rejoins', () => {
     [5, 'frederick', controld('Node molly state is now member')],
     [6, 'frederick', controld('Result of start operation for web on frederick: error (no such file)')],
   );
-  expect(
-    buildReportData(
-      reportInput,
-      { ...recording, initialView, journals },
-      { parseEvent: parsePacemakerEvent },
-    ).lanes.map(formatLane),
-  ).toEqual([
+  expect(buildReportData(reportInput, { ...recording, initialView, journals }, parsers).lanes.map(formatLane)).toEqual([
     'molly: in the cluster 0-2, lost 2-3, fenced 3-4, booting 4-5, in the cluster 5-9',
     'frederick: in the cluster 0-9',
     'web on molly: started 0-3',
@@ -127,11 +120,9 @@ test.each([
   ],
 ])('the lanes are correct if %s', (_, journals, lanes) => {
   expect(
-    buildReportData(
-      reportInput,
-      { ...threeNodeRecording, initialView: allOnline, journals },
-      { parseEvent: parsePacemakerEvent },
-    ).lanes.map(formatLane),
+    buildReportData(reportInput, { ...threeNodeRecording, initialView: allOnline, journals }, parsers).lanes.map(
+      formatLane,
+    ),
   ).toEqual(lanes);
 });
 
@@ -144,18 +135,15 @@ test.each([
   ["Transition 5 action 4 (db_monitor_0 on rei): expected 'not running' but got 'promoted'", undefined],
   ['Result of monitor operation for db on molly: Cancelled', undefined],
 ])('lab watch reports: %s', (text, output) => {
-  const event = parsePacemakerEvent(controld(text), 'molly');
+  const log = buildJournal([1, 'molly', controld(text)]);
+  const [event] = parseClusterEvents(log, buildInitialEvents(['molly', 'rei']), parsers);
   expect(event && describeClusterEvent(event)).toBe(output);
 });
 
 test('a guest outside the cluster is shown as running', () => {
   const initialView = { quorate: true, online: ['molly'], fencing: {} };
   const journals = buildJournal([2, 'frederick', 'systemd-journald[130]: Journal started']);
-  const { lanes } = buildReportData(
-    reportInput,
-    { ...recording, initialView, journals },
-    { parseEvent: parsePacemakerEvent },
-  );
+  const { lanes } = buildReportData(reportInput, { ...recording, initialView, journals }, parsers);
   expect(lanes.map(formatLane)).toEqual(['molly: in the cluster 0-9', 'frederick: running 0-9']);
 });
 
@@ -166,9 +154,7 @@ test('the timeline handles more entries than the function argument limit', () =>
 
 test('the timeline has one line per entry, with milliseconds, and indents continuation lines', () => {
   const journals = buildJournal([1.25, 'frederick', 'a[1]: one\ntwo'], [0.25, 'molly', 'b[1]: \x1b[1m']);
-  expect(
-    renderTimelineLog(buildReportData(reportInput, { ...recording, journals }, { parseEvent: parsePacemakerEvent })),
-  ).toBe(
+  expect(renderTimelineLog(buildReportData(reportInput, { ...recording, journals }, parsers))).toBe(
     `Test started at 1970-01-01T00:16:40.000Z.
     0.250 s  molly      b[1]: \\u001b[1m
     0.500 s  test       moving
@@ -185,11 +171,7 @@ test('a fence device appears only if it failed, regardless of its name', () => {
     [1, 'molly', controld('Result of monitor operation for ipmi on molly: ok')],
     [2, 'molly', controld('Result of monitor operation for pdu on molly: error')],
   );
-  const { lanes, actions } = buildReportData(
-    reportInput,
-    { ...recording, initialView, journals },
-    { parseEvent: parsePacemakerEvent, parseAction: parsePacemakerActionLine },
-  );
+  const { lanes, actions } = buildReportData(reportInput, { ...recording, initialView, journals }, parsers);
   expect(lanes.flatMap(({ resource }) => resource ?? [])).toEqual(['fence-posts', 'pdu']);
   expect(actions.map(({ resource }) => resource)).toEqual(['pdu']);
 });
@@ -205,11 +187,7 @@ test('after a snapshot restore, all guests boot and nothing is shown as fenced o
     [6, 'molly', controld('Result of probe operation for web on molly: not running')],
     [7, 'molly', controld('Result of start operation for web on molly: ok')],
   );
-  const { lanes, actions } = buildReportData(
-    reportInput,
-    { ...recording, initialView, journals },
-    { parseEvent: parsePacemakerEvent, parseAction: parsePacemakerActionLine },
-  );
+  const { lanes, actions } = buildReportData(reportInput, { ...recording, initialView, journals }, parsers);
   expect(lanes.map(formatLane)).toEqual([
     'molly: in the cluster 0-2, booting 2-5, in the cluster 5-9',
     'frederick: in the cluster 0-2, booting 2-5, in the cluster 5-9',
@@ -254,9 +232,7 @@ test('before fencing, only the minority partition is lost, even if it logs first
   const log = buildJournal([1, 'c', lost('a')], [1, 'c', lost('b')], [1.04, 'a', lost('c')], [1.05, 'b', lost('c')]);
   const initialEvents = ['a', 'b', 'c'].map((guest) => ({ guest, state: 'in the cluster' as const }));
 
-  expect(parseClusterEvents(log, initialEvents, { parseEvent: parsePacemakerEvent }).map(describeClusterEvent)).toEqual(
-    ['c: lost'],
-  );
+  expect(parseClusterEvents(log, initialEvents, parsers).map(describeClusterEvent)).toEqual(['c: lost']);
 });
 
 test('if the minority partition fences the majority, the majority is lost', () => {

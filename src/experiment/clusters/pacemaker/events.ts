@@ -21,41 +21,25 @@ const eventPatterns: readonly (readonly [RegExp, State | Readonly<Record<string,
     { start: 'starting', stop: 'stopping', promote: 'promoting', demote: 'demoting' },
   ],
   [
-    /controld.*: Result of (?<word>start|stop|promote|demote) operation for (?<resource>\S+) on (?<guest>[^\s:]+): ok/i,
+    concatPatterns(
+      [
+        /controld.*: Result of (?<word>start|stop|promote|demote) operation /,
+        /for (?<resource>\S+) on (?<guest>[^\s:]+): (?:ok|OCF_DEGRADED|Service is active but)/,
+      ],
+      'i',
+    ),
     { start: 'started', stop: 'stopped', promote: 'promoted', demote: 'started' },
   ],
-  // Only the controller knows that a resource has the wrong role.
-  [
-    concatPatterns(
-      [
-        /controld.*\((?<resource>\S+)_(?<word>monitor)_[1-9]\d* on (?<guest>\S+)\): /,
-        /(?<result>expected '\w+' but got '(?:ok|promoted)')/,
-      ],
-      'i',
-    ),
-    'failed',
-  ],
-  // A probe checks whether a resource is unexpectedly running, so `not running` is not a failure.
   [/controld.*: Result of probe operation for (?<resource>\S+) on (?<guest>[^\s:]+): not running/i, 'stopped'],
-  [
-    concatPatterns(
-      [
-        /controld.*: Result of (?<word>\w+) operation for (?<resource>\S+) on (?<guest>[^\s:]+): /,
-        /(?!ok|promoted(?! \(failed)|cancelled)(?<result>.*)/,
-      ],
-      'i',
-    ),
-    'failed',
-  ],
 ];
 
-/** Parses a journal line as a cluster event. Returns undefined for unrelated lines. */
+/** Parses a journal line as a cluster event. Returns undefined for unrelated lines and for failures (actions.ts). */
 export function parsePacemakerEvent(line: string, sourceGuest: string): ClusterEvent | undefined {
   for (const [pattern, states] of eventPatterns) {
     const match = pattern.exec(line);
-    const { guest = sourceGuest, resource, word = '', result } = match?.groups ?? {};
+    const { guest = sourceGuest, resource, word = '' } = match?.groups ?? {};
     const state = typeof states === 'string' ? states : states[word.toLowerCase()];
-    if (match && state) return { guest, resource, state, ...(result && { failure: { operation: word, result } }) };
+    if (match && state) return { guest, resource, state };
   }
   return undefined;
 }
