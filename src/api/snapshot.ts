@@ -9,7 +9,7 @@ import {
 } from '../../recipes/runs/snapshot.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { readClusterProblems } from '../drivers/cluster-health.ts';
-import type { ClusterProblem } from '../drivers/clusters/problems.ts';
+import { type ClusterProblem, isRiskWarning } from '../drivers/clusters/problems.ts';
 import { listReplicaNodes } from '../drivers/clusters/view.ts';
 import { isClusterManaged } from '../drivers/manual-cluster.ts';
 import { filterAsync } from '../util/async-arrays.ts';
@@ -163,8 +163,9 @@ async function needsCleanShutdown(context: LabContext): Promise<boolean> {
   const view = await readIfReachable(() => cluster.view(host));
   if (!view || listReplicaNodes(view).length === 0) return false;
   const problems = await readIfReachable(() => readClusterProblems(lab, { host, on }, { view }));
-  // A restart keeps the configuration, including its gaps in fencing.
-  const survivesRestart = ({ area, name }: ClusterProblem) => area === 'fencing' || name === 'resource-disabled';
+  // A restart keeps the configuration, including its gaps in fencing, and the agents report their risks again.
+  const survivesRestart = (problem: ClusterProblem) =>
+    problem.area === 'fencing' || problem.name === 'resource-disabled' || isRiskWarning(problem);
   return problems?.every(survivesRestart) ?? false;
 }
 

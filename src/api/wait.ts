@@ -18,7 +18,14 @@ import { getDrivers } from '../drivers/index.ts';
 import { invalidInput, LabError, getErrorMessage } from '../model/errors.ts';
 import { pollIgnoringFailures } from '../util/poll.ts';
 import { readClusterProblemsOrFailure } from '../drivers/cluster-health.ts';
-import { type ClusterError, describeProblems, formatProblemFixes, listErrors } from '../drivers/clusters/problems.ts';
+import {
+  type ClusterError,
+  type ClusterProblem,
+  describeProblems,
+  formatProblemFixes,
+  isRiskWarning,
+  listErrors,
+} from '../drivers/clusters/problems.ts';
 import type { LabContext } from '../labs/context.ts';
 import { advise, labCommand, labUp, joinHints } from '../model/hint.ts';
 
@@ -126,16 +133,21 @@ async function awaitHealthyCluster(context: LabContext, timeoutMs: number): Prom
   // Reject a missing resource file now. No amount of waiting would help.
   lab.resources?.text();
   let errors: readonly ClusterError[] = [];
+  const risksByNode = new Map<string, readonly ClusterProblem[]>();
   const findProblem: ProblemFinder = async (view, node) => {
     const problems = await readClusterProblemsOrFailure(lab, { host: on(node), on }, { view, withFenceDaemon: true });
     errors = listErrors(problems);
+    risksByNode.set(node, problems.filter(isRiskWarning));
     return describeProblems(errors) || undefined;
   };
   // Also wait for the cluster to be idle, since it only starts resources on a node after the node has joined.
-  await pollClusterView(context, findProblem, timeoutMs, { untilIdle: true }).catch((error: unknown) => {
-    if (!(error instanceof WaitTimeoutError) || errors.length === 0) throw error;
-    throw new LabError(error.message, joinHints(formatProblemFixes(errors, lab.guests), '\n  '));
-  });
+  const { guest } = await pollClusterView(context, findProblem, timeoutMs, { untilIdle: true }).catch(
+    (error: unknown) => {
+      if (!(error instanceof WaitTimeoutError) || errors.length === 0) throw error;
+      throw new LabError(error.message, joinHints(formatProblemFixes(errors, lab.guests), '\n  '));
+    },
+  );
+  for (const { message } of risksByNode.get(guest.name) ?? []) emitNotice(context.session, `warning: ${message}`);
 }
 
 class WaitTimeoutError extends LabError {}

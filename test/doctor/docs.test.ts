@@ -16,7 +16,7 @@ test('docs/reference/doctor.md lists exactly the causes that doctor can report',
   const problems = sources.flatMap((text) => [
     ...text.matchAll(/'(resource-[a-z-]+|health-check-fails|partially-built)'/g),
   ]);
-  const warnings = ['resource-disabled', 'resource-recovered'];
+  const warnings = ['resource-degraded', 'resource-disabled', 'resource-recovered'];
   const names = new Set(
     [...matches, ...problems].flatMap(([, ...groups]) => groups.filter((name) => name && !warnings.includes(name))),
   );

@@ -18,15 +18,24 @@ interface ProblemSubject {
 /** Something that keeps a cluster from being healthy. It is `pending` if it may go away by itself. */
 export type ClusterError = Problem & ProblemSubject & { readonly severity: 'error' | 'pending' };
 
-/** Something that the user has asked for, such as a standby, or that the cluster has recovered from. */
+/** Something that the user has asked for, such as a standby, that the cluster has recovered from, or a risk. */
 export type ClusterWarning = Omit<Problem, 'fix'> &
-  ProblemSubject & { readonly severity: 'warning'; readonly fix?: Fix };
+  ProblemSubject & {
+    readonly severity: 'warning';
+    readonly fix?: Fix;
+    /** Set for a current weakness that the user has not asked for. `lab wait` and `lab check` report only these. */
+    readonly isRisk?: true;
+  };
 
 export type ClusterProblem = ClusterError | ClusterWarning;
 
 /** Returns the problems that make a cluster unhealthy. */
 export const listErrors = (problems: readonly ClusterProblem[]): readonly ClusterError[] =>
   problems.filter((problem) => problem.severity !== 'warning');
+
+/** Whether a problem is a warning with `isRisk`. */
+export const isRiskWarning = (problem: ClusterProblem): boolean =>
+  problem.severity === 'warning' && problem.isRisk === true;
 
 /** Returns the reasons why a cluster cannot fence a node, even if the user has asked for that. */
 export const listFencingProblems = (problems: readonly ClusterProblem[]): readonly ClusterProblem[] =>

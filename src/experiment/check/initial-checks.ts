@@ -13,7 +13,7 @@ import { listProbedEndpoints } from './batch-queue.ts';
 import { findFixForFailure, toSuggestedFix } from './find-fix.ts';
 import type { ConfigRisk } from '../clusters/inspection.ts';
 import { readClusterProblems } from '../../drivers/cluster-health.ts';
-import { formatProblemFix, listErrors } from '../../drivers/clusters/problems.ts';
+import { formatProblemFix, isRiskWarning, listErrors } from '../../drivers/clusters/problems.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
 import { getDrivers } from '../../drivers/index.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
@@ -89,17 +89,20 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
   });
 }
 
-/** Reads what the other commands would call unhealthy. `reportConfigDifferences` has covered fencing. */
-async function readClusterErrors({ tested }: CheckRun): Promise<readonly Violation[]> {
-  const { session, lab, hosts } = tested.context;
-  const problems = await readClusterProblems(lab, { host: tested.firstNode, on: (name) => hosts.host(name) });
-  return listErrors(problems)
-    .filter(({ area }) => area !== 'fencing')
-    .map(({ message, fix }) => ({
-      type: 'unhealthy',
-      phase: 'setup',
-      detail: `${message}; ${formatSessionHint(session, formatProblemFix(fix, lab.guests))}`,
-    }));
+/**
+ * Reports the risks that the other commands warn about. `reportConfigDifferences` has covered fencing.
+ * @returns what they would call unhealthy
+ */
+async function reportClusterProblems(run: CheckRun): Promise<readonly Violation[]> {
+  const { session, lab, hosts } = run.tested.context;
+  const all = await readClusterProblems(lab, { host: run.tested.firstNode, on: (name) => hosts.host(name) });
+  const problems = all.filter(({ area }) => area !== 'fencing');
+  for (const { message } of problems.filter(isRiskWarning)) addConfigViolation(run, { type: 'risk', detail: message });
+  return listErrors(problems).map(({ message, fix }) => ({
+    type: 'unhealthy',
+    phase: 'setup',
+    detail: `${message}; ${formatSessionHint(session, formatProblemFix(fix, lab.guests))}`,
+  }));
 }
 
 /**
@@ -128,7 +131,10 @@ export async function checkInitialHealth(
       addConfigViolation(run, violation, { evidence: causes.map(toEvidence) });
     }
     const isReady = checkHistory(history).length === 0;
-    return buildHealthRecord(from, { histories: [history], violations: isReady ? await readClusterErrors(run) : [] });
+    return buildHealthRecord(from, {
+      histories: [history],
+      violations: isReady ? await reportClusterProblems(run) : [],
+    });
   } catch (error) {
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
     const detail = `cannot inspect the guests: ${error.message}`;

@@ -2,20 +2,21 @@ import { type BasicChange, type Change, command, wait } from '../../../model/cha
 import { LabError } from '../../../model/errors.ts';
 import type { Host, HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
-import {
-  getChildElements,
-  findElement,
-  type Element,
-  parseXml,
-  unescapeXml,
-  XmlElement,
-} from '../../../formats/xml.ts';
+import { getChildElements, findElement, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import { poll } from '../../../util/poll.ts';
 import { task } from '../../../steps/task.ts';
 import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
 import { findElementsByTag, parseCibScore } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
+import {
+  type DegradedInstance,
+  getHistoryKey,
+  hasStalePendingMonitor,
+  listDegradedInstances,
+  parseFailures,
+  toFailCountFailure,
+} from './diagnosis/operation-results.ts';
 import { listAwaitingPromotion } from './diagnosis/promotion.ts';
 import {
   listUniqueResourceIds,
@@ -40,6 +41,7 @@ export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>,
   readonly awaitingPromotion: readonly string[];
   /** Fail counts since the last cleanup, with keys such as `web on molly`. */
   readonly failCounts: ReadonlyMap<string, number>;
+  readonly degraded: readonly DegradedInstance[];
   /** The scores that agents have set. Pacemaker does not promote an instance whose score is negative or missing. */
   readonly promotionScores: readonly { readonly resource: string; readonly node: string; readonly score: number }[];
 }
@@ -47,39 +49,6 @@ export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>,
 const listNames = (nodes: readonly Element[]) => nodes.map(({ attributes: { name = '' } }) => name);
 
 const isTrue = (element: Element | undefined, name: string) => element?.attributes[name] === 'true';
-
-/** Names a `resource_history` element: `web on molly`. */
-const getHistoryKey = ({ attributes, parent }: Element) =>
-  `${stripCloneSuffix(attributes.id)} on ${(parent instanceof XmlElement ? parent.attributes.name : undefined) ?? ''}`;
-
-/** Extracts the failed operations and fail counts from crm_mon's XML elements. */
-function parseFailures(elements: readonly Element[]) {
-  const failCounts = new Map(
-    elements.flatMap((element) => {
-      const count = element.attributes['fail-count'];
-      // A failed start sets the count to 1000000, and Pacemaker does not retry on that node.
-      return count === undefined ? [] : [[getHistoryKey(element), Number(count) % 1_000_000] as const];
-    }),
-  );
-  const failures = elements.flatMap(({ name, attributes: values, parent }) => {
-    // If there is no ID, derive it from the operation key: `web` from `web:0_start_0` or `web_migrate_to_0`.
-    const { op_key: operation = '', id = operation.replace(/(:\d+)?_[a-z]+(_to|_from)?_\d+$/, '') } = values;
-    if (name === 'failure') {
-      const { node = '', exitreason = '', exitstatus = '' } = values;
-      const count = failCounts.get(`${id} on ${node}`) ?? 0;
-      // crm_mon escapes the exit reason twice (Pacemaker 2.1.5).
-      const reason = unescapeXml(exitreason).replace(/\p{Cc}/gu, ' ');
-      const summary = `${operation || id} on ${node}: ${reason || exitstatus}`;
-      return { id, message: count > 1 ? `${summary} (${count} times)` : summary };
-    }
-    // If a resource's program is not installed on a node, crm_mon does not list this as a failure.
-    const isNotInstalled =
-      name === 'operation_history' && values.task === 'probe' && values.rc_text === 'not installed';
-    const resource = isNotInstalled && parent instanceof XmlElement ? parent.attributes.id : undefined;
-    return resource === undefined ? [] : { id: resource, message: `${resource}: not installed` };
-  });
-  return { failCounts, failures };
-}
 
 /** Probe results that stop Pacemaker from starting a resource on that node: OCF_ERR_ARGS to OCF_ERR_CONFIGURED. */
 const hardErrors = /^[2-6]$/;
@@ -140,17 +109,16 @@ function parseGroups(elements: readonly Element[]): ReadonlyMap<string, readonly
   return new Map(groups);
 }
 
-/** If a monitor fails on its first run, Pacemaker 2.1.5 still shows it as pending after the resource has stopped. */
-function isChanging({ attributes: { pending, role = '' } }: Element): boolean {
-  if (role === 'Stopped' && pending === 'Monitoring') return false;
-  return pending !== undefined || role.endsWith('ing');
+function isChanging(resource: Element, elements: readonly Element[]): boolean {
+  const { pending, role = '' } = resource.attributes;
+  return (pending !== undefined && !hasStalePendingMonitor(resource, elements)) || role.endsWith('ing');
 }
 
 function parseResourceFlags(elements: readonly Element[]) {
   const resources = filterResources(elements);
   const promotable = elements.filter(({ name, attributes }) => name === 'clone' && attributes.multi_state === 'true');
   return {
-    changing: listUniqueResourceIds(resources.filter(isChanging)),
+    changing: listUniqueResourceIds(resources.filter((resource) => isChanging(resource, elements))),
     ignored: listUniqueResourceIds(resources.filter(({ attributes }) => attributes.failure_ignored === 'true')),
     unmanaged: listUniqueResourceIds(resources.filter(({ attributes }) => attributes.managed === 'false')),
     promotable: listUniqueResourceIds(filterResources(promotable.flatMap(listSelfAndDescendants))),
@@ -212,11 +180,6 @@ function listHiddenFailCounts(root: Element, failCountXml: string | undefined): 
   );
 }
 
-function toHiddenFailure(history: Element) {
-  const [id = '', node = ''] = getHistoryKey(history).split(' on ');
-  return { id, message: `${id}: its fail count on ${node} is ${history.attributes['fail-count'] ?? ''}` };
-}
-
 /**
  * Parses crm_mon's XML output.
  * @param failCountXml - the output of `failCountArgv`
@@ -230,7 +193,7 @@ export function parseCrmMon(xml: string, failCountXml?: string): PacemakerState 
   const hidden = listHiddenFailCounts(root, failCountXml);
   const elements = [...listSelfAndDescendants(root), ...hidden];
   const { failCounts, failures: failedOperations } = parseFailures(elements);
-  const failures = [...failedOperations, ...hidden.map(toHiddenFailure)];
+  const failures = [...failedOperations, ...hidden.map(toFailCountFailure)];
   const settings = parsePacemakerSettings(root);
   const { runs, promoted, broken } = parsePlacement(elements, failures);
   const groups = parseGroups(elements);
@@ -251,6 +214,7 @@ export function parseCrmMon(xml: string, failCountXml?: string): PacemakerState 
     promoted,
     groups,
     failCounts,
+    degraded: listDegradedInstances(elements),
     promotionScores: parsePromotionScores(root),
     awaitingPromotion: listAwaitingPromotion(root),
     fencing: Object.fromEntries(

@@ -46,6 +46,16 @@ function listSettingWarnings(state: PacemakerState, where: string): readonly Clu
   ];
 }
 
+/** Pacemaker leaves a degraded resource running, so this is only a warning. */
+export const listDegradedWarnings = ({ degraded }: PacemakerState): readonly ClusterProblem[] =>
+  degraded.map(({ resource, node, reason }) => ({
+    name: 'resource-degraded',
+    area: 'resources',
+    severity: 'warning',
+    isRisk: true,
+    message: `${resource} is degraded on ${node}${reason && `: ${reason}`}`,
+  }));
+
 async function readFencingProblems(cluster: FencingContext): Promise<readonly ClusterProblem[]> {
   const { lab, state } = cluster;
   // A cluster that the user is building may have no fence devices yet.
@@ -97,6 +107,7 @@ export async function readPacemakerProblems(
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile, canRejoin }),
+    ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),
   ];
 }
