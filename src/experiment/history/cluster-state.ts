@@ -31,7 +31,7 @@ export interface ResourceActivity {
 export interface ReportedClusterState {
   /** The guests where each resource is active, keyed by resource ID. */
   readonly active: Readonly<Record<string, readonly string[]>>;
-  /** The guests that have a promotion score, keyed by the ID of each promotable resource. */
+  /** The guests where the cluster may promote an instance, keyed by the ID of each promotable resource. */
   readonly promotionCandidates?: Readonly<Record<string, readonly string[]>>;
   /** The nodes that at least one node sees as offline. */
   readonly lost: readonly string[];

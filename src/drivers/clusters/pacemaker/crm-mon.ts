@@ -7,7 +7,7 @@ import { readUnitState } from '../../../facts/unit-state.ts';
 import { poll } from '../../../util/poll.ts';
 import { task } from '../../../steps/task.ts';
 import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
-import { findElementsByTag, parseCibScore } from './cib-attributes.ts';
+import { findElementsByTag } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
 import {
   type DegradedInstance,
@@ -18,6 +18,7 @@ import {
   toFailCountFailure,
 } from './diagnosis/operation-results.ts';
 import { listAwaitingPromotion } from './diagnosis/promotion.ts';
+import { parseReplicaReadiness, type ReplicaReadiness } from './diagnosis/replicas.ts';
 import {
   listUniqueResourceIds,
   type PacemakerSettings,
@@ -28,7 +29,7 @@ import { diagnoseWith } from '../../../steps/diagnostics.ts';
 import { formatElapsed } from '../../../util/text.ts';
 
 /** The cluster state reported by `crm_mon -1 --output-as=xml` (Pacemaker 2.1, crm_mon-2.*.rng). */
-export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>, PacemakerSettings {
+export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>, PacemakerSettings, ReplicaReadiness {
   /** corosync node IDs, by node name. */
   readonly nodeIds: ReadonlyMap<string, string>;
   /** The designated controller (DC). Empty during an election. */
@@ -42,8 +43,6 @@ export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>,
   /** Fail counts since the last cleanup, with keys such as `web on molly`. */
   readonly failCounts: ReadonlyMap<string, number>;
   readonly degraded: readonly DegradedInstance[];
-  /** The scores that agents have set. Pacemaker does not promote an instance whose score is negative or missing. */
-  readonly promotionScores: readonly { readonly resource: string; readonly node: string; readonly score: number }[];
 }
 
 const listNames = (nodes: readonly Element[]) => nodes.map(({ attributes: { name = '' } }) => name);
@@ -146,16 +145,6 @@ function parsePlacement(elements: readonly Element[], failures: readonly { reado
   return { runs, promoted, broken };
 }
 
-/** A promotion score is the node attribute `master-PRIMITIVE` (crm_attribute(8), --promotion). */
-function parsePromotionScores(root: Element): PacemakerState['promotionScores'] {
-  return getChildElements(findElement(root, 'node_attributes'), 'node').flatMap((node) =>
-    getChildElements(node, 'attribute').flatMap(({ attributes: { name = '', value } }) => {
-      const [, resource] = /^master-([^:]+)/.exec(name) ?? [];
-      return resource === undefined ? [] : { resource, node: node.attributes.name ?? '', score: parseCibScore(value) };
-    }),
-  );
-}
-
 function parseFenceHistory(root: Element) {
   const events = getChildElements(findElement(root, 'fence_history'), 'fence_event').map((event) => event.attributes);
   const successes = events.filter(({ status, action }) => status === 'success' && action !== 'on');
@@ -215,7 +204,7 @@ export function parseCrmMon(xml: string, failCountXml?: string): PacemakerState 
     groups,
     failCounts,
     degraded: listDegradedInstances(elements),
-    promotionScores: parsePromotionScores(root),
+    ...parseReplicaReadiness(root),
     awaitingPromotion: listAwaitingPromotion(root),
     fencing: Object.fromEntries(
       [...runs].flatMap(([id, [node]]) => (settings.fenceDevices.includes(id) && node ? [[id, node]] : [])),

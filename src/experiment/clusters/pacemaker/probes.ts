@@ -1,5 +1,6 @@
 import { mergeFenceHistories, type ClusterView } from '../../../drivers/clusters/view.ts';
 import { listMembershipProblems } from '../../../drivers/clusters/problems.ts';
+import { addScheduledSuccessors } from '../../../drivers/clusters/pacemaker/diagnosis/replicas.ts';
 import { listFailureErrors } from '../../../drivers/clusters/pacemaker/diagnosis/resource-problems.ts';
 import { quoteArgv, renderShellVariables } from '../../../model/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
@@ -252,7 +253,10 @@ export async function readPacemakerGuestState(
   return {
     activity: Object.fromEntries([...reported, ...probed]),
     out: view ? undefined : await readStackDownReason(guest),
-    cluster: view && { view, isIdle: isIdleController },
+    cluster: view && {
+      view: isIdleController ? await addScheduledSuccessors(node, view) : view,
+      isIdle: isIdleController,
+    },
   };
 }
 
@@ -271,11 +275,7 @@ export function mergePacemakerReadings(
       cluster && listGuestsWhereActive(cluster.view, resource).includes(guest) ? guest : [],
     );
   const listCandidates = ({ primitives }: TopLevelResource) =>
-    collect(({ promotionScores }) =>
-      promotionScores.flatMap(({ resource, node, score }) =>
-        score >= 0 && primitives.some(({ id }) => id === resource) ? node : [],
-      ),
-    );
+    collect(({ promotionCandidates }) => primitives.flatMap(({ id }) => promotionCandidates.get(id) ?? []));
   const isSettled = ({ out, cluster }: GuestReading) =>
     out !== undefined || (cluster !== undefined && readings.get(cluster.view.controller)?.cluster?.isIdle === true);
   return {

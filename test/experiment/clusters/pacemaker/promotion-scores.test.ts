@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { parseCibScore } from '../../../../src/drivers/clusters/pacemaker/cib-attributes.ts';
 import { parseCrmMon } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
 import { mergePacemakerReadings } from '../../../../src/experiment/clusters/pacemaker/probes.ts';
 import { parseCibResources, primitiveXml, promotableXml } from '../cib-fixture.ts';
@@ -10,14 +9,9 @@ const view = parseCrmMon(`<pacemaker-result><node_attributes>
   <node name="c"><attribute name="master-sql" value="-INFINITY"/><attribute name="master-other" value="5"/></node>
 </node_attributes></pacemaker-result>`);
 
-test('parses promotion scores from the node attributes', () => {
-  expect(view.promotionScores).toEqual([
-    { resource: 'sql', node: 'a', score: 1001 },
-    { resource: 'sql', node: 'b', score: 0 },
-    { resource: 'sql', node: 'c', score: parseCibScore('-INFINITY') },
-    { resource: 'other', node: 'c', score: 5 },
-  ]);
-  expect(parseCrmMon('<pacemaker-result/>').promotionScores).toEqual([]);
+test('parses promotion candidates from the node attributes', () => {
+  expect(Object.fromEntries(view.promotionCandidates)).toEqual({ sql: ['a', 'b'], other: ['c'] });
+  expect(parseCrmMon('<pacemaker-result/>').promotionCandidates.size).toBe(0);
 });
 
 test('a promotion candidate has a non-negative score for that resource', () => {
