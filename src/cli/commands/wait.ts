@@ -4,9 +4,9 @@ import { createTerminalSession } from '../session.ts';
 
 export const command = createLabCliCommand(`
 With no arguments, waits until the cluster is healthy: all nodes are online and can be fenced,
-every resource is running unless you have stopped it, and cluster.health passes. A group counts as
-running once all its members are running. New resource failures are printed as they occur. Exits
-with 1 on timeout.
+every resource is running unless you have stopped it, a replica can take over from each primary,
+and cluster.health passes. A group counts as running once all its members are running. New resource
+failures are printed as they occur. Exits with 1 on timeout.
 
 Examples:
   lab wait

@@ -90,13 +90,14 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
 }
 
 /**
- * Reports the risks that the other commands warn about. `reportConfigDifferences` has covered fencing.
+ * Reports the risks that the other commands warn about. `reportConfigDifferences` has covered fencing, and
+ * `establishBaseline` the replicas without a promotion score.
  * @returns what they would call unhealthy
  */
 async function reportClusterProblems(run: CheckRun): Promise<readonly Violation[]> {
   const { session, lab, hosts } = run.tested.context;
   const all = await readClusterProblems(lab, { host: run.tested.firstNode, on: (name) => hosts.host(name) });
-  const problems = all.filter(({ area }) => area !== 'fencing');
+  const problems = all.filter(({ area, name }) => area !== 'fencing' && name !== 'replica-unscored');
   for (const { message } of problems.filter(isRiskWarning)) addConfigViolation(run, { type: 'risk', detail: message });
   return listErrors(problems).map(({ message, fix }) => ({
     type: 'unhealthy',

@@ -42,7 +42,7 @@ export async function establishBaseline(
   if (checkHistory(initial.history).length > 0) return { history: initial.history, violations: [] };
   tested.running = required;
   const violations = await observer.discoverEndpoints(required, initial.lastSample);
-  // `lab up` does not wait for promotion scores.
+  // A replica may have to catch up again, as after a snapshot.
   const { history } = await recordHealth(observer.expectations.some((item) => item.needsSuccessor) ? {} : limits);
   const unmet = checkHistory(history);
   if (unmet.length === 0 || unmet.some(({ type }) => type !== 'no-promotable-replica')) return { history, violations };

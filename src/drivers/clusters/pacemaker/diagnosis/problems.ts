@@ -15,6 +15,7 @@ import { toFencingGapCause } from '../fencing/checks.ts';
 import { createFencingContext } from '../fencing/steps.ts';
 import { readFailedHealthChecks } from './health.ts';
 import { isMentionedInResourceFile } from '../resource-file/scan.ts';
+import { addScheduledSuccessors, listReplicaProblems } from './replicas.ts';
 import { listResourceProblems } from './resource-problems.ts';
 
 /** The doctor's names for the settings that disable fencing. */
@@ -107,6 +108,7 @@ export async function readPacemakerProblems(
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile, canRejoin }),
+    ...listReplicaProblems(await addScheduledSuccessors(readers.host, state), node),
     ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),
   ];

@@ -21,6 +21,7 @@ import {
   waitForIdleChange,
   planResourceRetry,
 } from '../crm-mon.ts';
+import { addScheduledSuccessors, describeUnreadyClone } from '../diagnosis/replicas.ts';
 import { rejoinAdvice } from '../diagnosis/resource-problems.ts';
 import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from '../fencing/fenced-guests.ts';
 import { createResourceDiagnoser } from '../diagnosis/failed-starts.ts';
@@ -192,9 +193,9 @@ export function ensureUserResourcesApplied(file: ResourceFileContext): Task {
 }
 
 /**
- * Waits until every resource in the user's file has started or failed, and promotable ones have had time to be
- * promoted. Failed resources are retried once. A running resource counts as failed if it can never run on another
- * guest. The health chapter judges those that are stopped for any other reason.
+ * Waits until every resource in the user's file has started or failed, and promotable ones have had time to get a
+ * primary and a successor. Failed resources are retried once. A running resource counts as failed if it can never run
+ * on another guest. The health chapter judges those that are stopped for any other reason.
  */
 export function waitForUserResources(file: ResourceFileContext): Task {
   // A resource may use its full timeout. If it fails again, the failure is treated as permanent.
@@ -230,6 +231,9 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     // The earlier state counts too, because a promotion may have begun after the cluster was found idle.
     const awaited = [...live.state.awaitingPromotion, ...state.awaitingPromotion].find(mayBeInFile);
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
+    const { unreadyClones } = await addScheduledSuccessors(guest, state);
+    const unready = unreadyClones.find(({ id, isRecent }) => isRecent && mayBeInFile(id));
+    if (unready) return [wait(describeUnreadyClone(unready))];
     const desired = loaded ? listSelfAndDescendants(parseUserConfiguration(loaded.configuration, 'the CIB')) : [];
     const notes = [
       ...(loaded ? [...describeAdaptations(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
