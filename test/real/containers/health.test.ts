@@ -1,7 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type BrokenLab, expectCommandsAgree, expectHealthy } from '../../health/broken-labs.ts';
 import { CheckedLab } from './checked-lab.ts';
-import { address, buildPacemakerLab, web } from './configurations.ts';
+import { address, buildPacemakerLab, primitive, renderNvpairs, web } from './configurations.ts';
 
 /* Every command that judges health, on each kind of broken lab. test/health/cman.integration.test.ts covers cman. */
 
@@ -165,4 +166,75 @@ test('a resource starts once its agent is corrected', async () => {
   await lab.mustRun('up');
 
   expect(await lab.mustRun('status')).toMatch(/web on (molly|frederick)/);
+});
+
+/** Replaces the healthy lab's resources, which may use the agent `moody`. Returns the output of `lab up`. */
+async function applyResources(resources: string, constraints = ''): Promise<string> {
+  await restore();
+  const agent = readFileSync('test/real/containers/moody', 'base64');
+  const path = '/usr/lib/ocf/resource.d/heartbeat/moody';
+  for (const node of ['molly', 'frederick'])
+    await lab.sh(node, `echo ${agent} | base64 -d > ${path}; chmod +x ${path}`);
+  lab.write({ 'resources.xml': buildPacemakerLab({ resources, constraints })['resources.xml'] ?? '' });
+  return lab.mustRun('up', '--yes');
+}
+
+const moodyAgent = 'class="ocf" provider="heartbeat" type="moody"';
+
+function promotableDb(parameters = ''): string {
+  const operations = '<op id="db-monitor-promoted" name="monitor" interval="2s" role="Promoted"/>';
+  const db = primitive('db', moodyAgent, { parameters, operations, monitor: 'interval="3s" role="Unpromoted"' });
+  return `<clone id="db-clone">${renderNvpairs('meta_attributes', 'db-clone-meta', 'promotable=true')}${db}</clone>`;
+}
+
+test('expected results: a Stopped monitor, degraded monitors and a score from a constraint all pass', async () => {
+  const job = primitive('job', 'class="ocf" provider="heartbeat" type="Dummy"', {
+    operations: '<op id="job-monitor-stopped" name="monitor" interval="4s" role="Stopped"/>',
+  });
+  const limp = primitive('limp', moodyAgent, { parameters: 'degraded=yes' });
+  const score = '<rsc_location id="successor" rsc="db-clone" role="Promoted" node="frederick" score="10"/>';
+  const warning = /limp is degraded on \w+: the disk is slow/;
+
+  await applyResources(job + limp + promotableDb('degraded=yes'), score);
+
+  await expect.poll(async () => (await run('lab status')).output, { timeout: 60_000 }).toMatch(warning);
+  for (const line of ['lab up', 'lab status', 'lab wait --within 1m', 'lab check --only standby --jobs 1']) {
+    const { code, output } = await run(line);
+    expect(code, `${line}\n${output}`).toBe(0);
+    expect(output, line).toMatch(warning);
+    expect(output, line).toContain('db is degraded on molly');
+    expect(output, line).not.toMatch(/failed earlier|promotion score/);
+  }
+});
+
+test('replicas: lab up waits for one that can take over, and the commands agree about one that cannot', async () => {
+  const message = 'no db-clone replica can take over from molly';
+  const setScore = (score: number) => lab.sh('frederick', `attrd_updater --name master-db --update=${score}`);
+  const readStatus = async () => (await run('lab status')).output;
+  const startedAt = Date.now();
+
+  expect(await applyResources(promotableDb())).toContain(message);
+
+  expect(Date.now() - startedAt).toBeGreaterThan(60_000);
+  expect(await readStatus()).toContain(`warning: ${message}`);
+  expect(await run('lab wait')).toMatchObject({ code: 0, output: expect.stringContaining(message) as string });
+
+  await setScore(-1);
+  await expect.poll(readStatus, { timeout: 30_000 }).toContain('the cluster is not healthy');
+  expect(await run('lab wait --within 8s')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining(message) as string,
+  });
+  expect(await run('lab doctor')).toMatchObject({ code: 1, output: expect.stringContaining(message) as string });
+  expect(await lab.mustRun('wait', 'db', '--promoted')).toBe('molly');
+
+  await lab.mustRun('fault', 'standby', 'frederick');
+  expect(await run('lab wait --within 1m')).toMatchObject({ code: 0 });
+  await lab.mustRun('fault', 'end');
+  await setScore(10);
+  await lab.mustRun('wait', '--within', '1m');
+  expect(await readStatus()).not.toContain(message);
+
+  await lab.mustRun('fault', 'standby', 'molly');
+  expect(await lab.mustRun('wait', 'db', '--promoted', '--not-on', 'molly', '--within', '1m')).toBe('frederick');
 });
