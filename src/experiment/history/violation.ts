@@ -73,6 +73,8 @@ interface ViolationFields {
   'read-failed': ClientError & { movedTo?: string };
   /** An outage lasted too long, although some of its requests succeeded. */
   'failing-requests': PartialOutage;
+  /** The service went down more often than a fault explains: `outages` times in `ms`, for `downtimeMs` in total. */
+  flapping: StreamOutage & { outages: number; downtimeMs: number };
   /** No request succeeded for too long. `isReadOnly` is set if reads did, and `endpoints` if the probe measured it. */
   downtime: StreamOutage & { limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
   /** The clients saw several instances acknowledge writes at the same time. */
@@ -143,6 +145,7 @@ export const violationCategories: Readonly<Record<ViolationType, ViolationCatego
   'read-failed': 'availability',
   downtime: 'availability',
   'failing-requests': 'availability',
+  flapping: 'availability',
   'agent-bug': 'availability',
   inconclusive: 'inconclusive',
   'former-primary': 'advisory',
@@ -156,8 +159,8 @@ export const violationCategories: Readonly<Record<ViolationType, ViolationCatego
 /** Checks whether a violation is only that requests failed. The cluster's state does not say why. */
 export const isRequestViolation = (
   violation: Violation,
-): violation is Violation<'read-failed' | 'downtime' | 'failing-requests'> =>
-  ['read-failed', 'downtime', 'failing-requests'].includes(violation.type);
+): violation is Violation<'read-failed' | 'downtime' | 'failing-requests' | 'flapping'> =>
+  ['read-failed', 'downtime', 'failing-requests', 'flapping'].includes(violation.type);
 
 /** Checks whether a violation means that a resource is not where it should be. The scheduler may know why. */
 export const isPlacementViolation = ({ type }: Violation): boolean =>

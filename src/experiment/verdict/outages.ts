@@ -7,6 +7,8 @@ import { type TimedRequest, type RequestStream, minSteadySuccesses } from '../hi
 export interface Outage extends TimeSpan {
   /** The parts in which no request was answered. There are several if some requests succeeded. */
   readonly gaps: readonly TimeSpan[];
+  /** How many requests failed. 0 for a slow response. */
+  readonly failures: number;
   /** Set if the requests end before the service is steady again. */
   readonly isOngoing: boolean;
 }
@@ -18,9 +20,9 @@ export interface Outage extends TimeSpan {
  */
 const minUptime = { ms: 2000, share: 0.2 };
 
-/** The wait for one response. `hasFailure` is set if a request that started since the previous response failed. */
+/** The wait for one response. `failures` counts the failed requests that started since the previous response. */
 interface ResponseGap extends TimeSpan {
-  readonly hasFailure: boolean;
+  readonly failures: number;
 }
 
 /**
@@ -39,21 +41,25 @@ function listResponseGaps(requests: readonly TimedRequest[]): readonly ResponseG
   for (const { from, to } of requests.filter(({ answered }) => answered)) {
     const firstFailure = failure;
     while ((failures[failure] ?? Infinity) < to) failure++;
-    gaps.push({ from: Math.min(getGapStart(), to), to, hasFailure: failure > firstFailure });
+    gaps.push({ from: Math.min(getGapStart(), to), to, failures: failure - firstFailure });
     lastResponseAt = to;
     while ((starts[waiting] ?? Infinity) <= from) waiting++;
   }
   const end = requests.at(-1)?.to ?? 0;
-  if (failure < failures.length) gaps.push({ from: Math.min(getGapStart(), end), to: end, hasFailure: true });
+  if (failure < failures.length)
+    gaps.push({ from: Math.min(getGapStart(), end), to: end, failures: failures.length - failure });
   return gaps;
 }
 
-/** Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. */
-function getSlowResponseMs(requests: readonly TimedRequest[]): number {
+/** Returns how long a response typically takes, or 0 if there was none. */
+export function getMedianLatencyMs(requests: readonly TimedRequest[]): number {
   const latencies = requests.flatMap(({ from, to, answered }) => (answered ? to - from : [])).sort((a, b) => a - b);
-  const medianMs = latencies[Math.floor(latencies.length / 2)] ?? 0;
-  return Math.min(1000, Math.max(250, 10 * medianMs));
+  return latencies[Math.floor(latencies.length / 2)] ?? 0;
 }
+
+/** Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. */
+const getSlowResponseMs = (requests: readonly TimedRequest[]): number =>
+  Math.min(1000, Math.max(250, 10 * getMedianLatencyMs(requests)));
 
 /**
  * Returns a stream's outages, in order. A slow response is an outage too, but only failures keep one going.
@@ -62,7 +68,7 @@ function getSlowResponseMs(requests: readonly TimedRequest[]): number {
  */
 export function listOutages({ requests, maxDowntimeMs }: RequestStream, excusedUntil = -Infinity): readonly Outage[] {
   const maxWaitMs = Math.min(getSlowResponseMs(requests), maxDowntimeMs);
-  const outages: { from: number; to: number; gaps: TimeSpan[] }[] = [];
+  const outages: { from: number; to: number; gaps: TimeSpan[]; failures: number }[] = [];
   /** The latest outage with a failure, and the number of responses since its last one. */
   let failed: (typeof outages)[number] | undefined;
   let successes = 0;
@@ -72,13 +78,15 @@ export function listOutages({ requests, maxDowntimeMs }: RequestStream, excusedU
     (successes >= minSteadySuccesses &&
       at - failed.to >= Math.max(minUptime.ms, minUptime.share * getDurationMs(failed)));
 
-  for (const { hasFailure, ...gap } of listResponseGaps(requests)) {
+  for (const { failures, ...gap } of listResponseGaps(requests)) {
+    const hasFailure = failures > 0;
     if (hasFailure && failed && !isSteadyAt(gap.from)) {
       const slowResponses = outages.splice(outages.lastIndexOf(failed) + 1);
       failed.gaps.push(...slowResponses.flatMap(({ gaps }) => gaps), gap);
       failed.to = gap.to;
+      failed.failures += failures;
     } else if (hasFailure || getDurationMs(gap) > maxWaitMs) {
-      outages.push({ ...gap, gaps: [gap] });
+      outages.push({ ...gap, gaps: [gap], failures });
       if (hasFailure) failed = outages.at(-1);
     }
     successes = hasFailure ? 1 : successes + 1;

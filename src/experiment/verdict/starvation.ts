@@ -9,6 +9,6 @@ const starvedPressure = 0.85;
 /** Checks whether the machine was too busy for a measured duration to say much about the cluster. */
 export const isStarved = (cpuPressure = 0): boolean => cpuPressure >= starvedPressure;
 
-/** Checks whether a violation only says that an outage took too long, which starvation could explain. */
+/** Checks whether a violation only says that outages took too long, which starvation could explain. */
 export const isSlowRecovery = ({ type, persists }: Violation): boolean =>
-  (type === 'downtime' || type === 'failing-requests') && !persists;
+  ['downtime', 'failing-requests', 'flapping'].includes(type) && !persists;

@@ -10,6 +10,7 @@ import {
   buildGeneratedHistory,
   limitMs,
   generateStream,
+  generateFlappingStream,
   type StreamTruth,
 } from './generated-history.ts';
 import { measureScenario } from '../../../src/experiment/verdict/measure.ts';
@@ -84,6 +85,32 @@ test('making a request fail never improves the verdict or shortens the downtime'
       expect(after.fails).toBeGreaterThanOrEqual(before.fails);
       expect(after.downtimeMs).toBeGreaterThanOrEqual(before.downtimeMs);
     }
+  });
+  await fc.assert(property, options);
+});
+
+test('a service that flaps fails in every command, whatever its other stream does', async () => {
+  const sources = fc.constantFrom('probe', 'clients');
+  const streams = fc.tuple(generateFlappingStream(), generateStream(0), fc.boolean());
+  const property = fc.property(sources, streams, (source, [flapping, healthy, isFirst]) => {
+    const history = buildGeneratedHistory({ source, streams: isFirst ? [flapping, healthy] : [healthy, flapping] });
+    const withoutFaults = { fences: true, expectations: [], periods: [], clients: history.clients };
+
+    expect(judgeHistory(history).findings).toEqual(['failed flapping']);
+    expect(summarizeHistory(history).message).toMatch(/flapping/);
+    if (source === 'clients') expect(summarizeHistory(withoutFaults).message).toMatch(/flapping/);
+  });
+  await fc.assert(property, options);
+});
+
+test('making a request fail never lets a flapping service pass', async () => {
+  const shortened = fc.tuple(generateFlappingStream(), fc.integer({ min: 2, max: 6 }));
+  const failures = fc.array(fc.nat(400), { maxLength: 12 });
+  const property = fc.property(shortened, failures, ([stream, count], failed) => {
+    const service = { source: 'probe', streams: [{ ...stream, outages: stream.outages.slice(0, count) }] } as const;
+    fc.pre(failsCheck(buildGeneratedHistory(service)));
+
+    expect(failsCheck(buildGeneratedHistory(service, (_, n) => failed.includes(n)))).toBe(true);
   });
   await fc.assert(property, options);
 });

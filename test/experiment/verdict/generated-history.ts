@@ -56,6 +56,23 @@ export const generateStream = (maxOutages = 2) =>
     outages: fc.array(outageArbitrary, { maxLength: maxOutages }),
   });
 
+/** A service that goes down again and again, for as long as it is measured. Every outage is within the limit. */
+export const generateFlappingStream = () =>
+  fc
+    .record({
+      stream: generateStream(0),
+      // Long enough to be steady at any request interval, and short enough to count as flapping.
+      cycles: fc.array(
+        fc.record<TrueOutage>({
+          uptimeMs: fc.integer({ min: 4800, max: 6000 }),
+          ms: fc.integer({ min: 2000, max: 15_000 }),
+          mode: fc.constantFrom('refuses', 'hangs'),
+        }),
+        { minLength: 21, maxLength: 21 },
+      ),
+    })
+    .map(({ stream, cycles }): StreamTruth => ({ ...stream, outages: cycles }));
+
 export const generateService = (maxStreams = 2) =>
   fc.record<ServiceTruth>({
     source: fc.constantFrom('probe', 'clients'),

@@ -38,13 +38,19 @@ function describeDowntime({ ms, limitMs, stream, endpoints }: Violation<'downtim
   return `${problem} for ${formatElapsed(ms)} (limit: ${formatElapsed(limitMs)})`;
 }
 
+const describeStream = (stream = 'requests') => (stream.includes(':') ? `connections to ${stream}` : stream);
+
+function describeFlapping({ stream, outages, ms, downtimeMs }: Violation<'flapping'>): string {
+  const extent = `${outages} outages in ${formatElapsed(ms)}, ${formatElapsed(downtimeMs)} in total`;
+  return `the service is flapping: ${describeStream(stream)} had ${extent}`;
+}
+
 function describeFailingRequests(violation: Violation<'failing-requests' | 'faulty-node-errors'>): string {
-  const { type, phase, stream = 'requests', failed, requests, ms } = violation;
-  const subject = stream.includes(':') ? `connections to ${stream}` : stream;
+  const { type, phase, stream, failed, requests, ms } = violation;
   const afterFailover = phase === 'fault' ? ' after the failover' : '';
   const when = type === 'faulty-node-errors' ? ' while clients could choose the faulty node' : afterFailover;
   const rate = `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %)`;
-  return `${subject} kept failing${when}: ${rate} over ${formatElapsed(ms)}`;
+  return `${describeStream(stream)} kept failing${when}: ${rate} over ${formatElapsed(ms)}`;
 }
 
 /** Says which node acknowledged lost writes, and which lacked them. */
@@ -103,6 +109,8 @@ export function describeViolation(violation: Violation): string {
     case 'failing-requests':
     case 'faulty-node-errors':
       return describeFailingRequests(violation);
+    case 'flapping':
+      return describeFlapping(violation);
     case 'stale-leader':
       return describeStaleLeader(violation);
     case 'concurrent-writers':

@@ -11,7 +11,7 @@ import { checkClientRead, checkMeasurement } from './client-reads.ts';
 import { checkLostWrites } from './lost-writes.ts';
 import { checkDuplicateWrites } from './duplicate-writes.ts';
 import { checkConcurrentWriters } from './concurrent-writers.ts';
-import { checkAvailability } from './availability.ts';
+import { checkAvailability, checkFlapping } from './availability.ts';
 import { checkImpossibleResponses } from './impossible-responses.ts';
 
 /** Every checker sees every period, whatever the others have found. To add one, create its file and list it here. */
@@ -32,6 +32,7 @@ const requestCheckers = [
   checkDuplicateWrites,
   checkConcurrentWriters,
   checkAvailability,
+  checkFlapping,
   checkMeasurement,
 ];
 

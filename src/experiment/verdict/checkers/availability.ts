@@ -2,9 +2,10 @@ import type { FaultHistory } from '../../history/fault-history.ts';
 import { isFaultActive, getFaultPeriod, getClearedAt } from '../../history/samples.ts';
 import { type RequestStream, listRequestStreams, minSteadySuccesses } from '../../history/requests.ts';
 import { type Outage, countOutageRequests, listOutages } from '../outages.ts';
-import { sortByDuration, getDurationMs } from '../../../util/time-span.ts';
+import { sortByDuration, getDurationMs, getCoveredMs } from '../../../util/time-span.ts';
 import type { Violation } from '../../history/violation.ts';
 import { findTypicalError } from '../typical-error.ts';
+import { assessFlapping } from '../flapping.ts';
 
 /**
  * Checks whether it is up to the clients to avoid the faulty node, so that their failures say nothing about the
@@ -74,8 +75,35 @@ export function checkAvailability(history: FaultHistory): readonly Violation[] {
 }
 
 /**
+ * Checks that no stream kept going down. A `lab test` program may cause any number of outages, by means that `lab`
+ * cannot see, so they count against the service only if they go on after the program has exited.
+ */
+export function checkFlapping(history: FaultHistory): readonly Violation[] {
+  const streams = listRequestStreams(history);
+  const knowsFaults = history.periods.length > 0;
+  const violations = streams.flatMap((stream): readonly Violation<'flapping'>[] => {
+    const { outages, isExcessive, hasStopped } = assessFlapping(stream, getExcusedUntil(history));
+    const [first, last] = [outages[0], outages.at(-1)];
+    if (!first || !last || !isExcessive || (hasStopped && !knowsFaults)) return [];
+    return [
+      {
+        type: 'flapping',
+        stream: streams.length > 1 ? stream.name : undefined,
+        outages: outages.length,
+        ms: last.to - first.from,
+        downtimeMs: getCoveredMs(outages),
+        error: findTypicalError(stream.requests, last.to),
+        persists: !hasStopped && !isFaultActive(history),
+      },
+    ];
+  });
+  return violations.toSorted((a, b) => b.downtimeMs - a.downtimeMs);
+}
+
+/**
  * Checks whether enough requests have been sent to judge a cluster that has settled: every stream is steady, or one
- * has been down for too long. After the recovery, the limit starts anew, to show whether the failures persist.
+ * has been down or flapping for too long. After the recovery, the limits start anew, to show whether the failures
+ * persist.
  * @param settledAt - in epoch milliseconds. Earlier successes may have come from a node that has failed since
  */
 export function canJudgeAvailability(history: FaultHistory, settledAt: number): boolean {
@@ -84,12 +112,13 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
   const streams = listRequestStreams(history).map((stream) => ({
     ...stream,
     outages: listOutages(stream, excusedUntil),
+    flapping: assessFlapping(stream, excusedUntil, countsFrom),
   }));
-  const isSteady = ({ requests, outages }: (typeof streams)[number]) => {
+  const isSteady = ({ requests, outages, flapping }: (typeof streams)[number]) => {
     const successes = requests.filter(({ from, answered }) => answered && from >= settledAt).length;
-    return successes >= minSteadySuccesses && !outages.some(({ isOngoing }) => isOngoing);
+    return successes >= minSteadySuccesses && !outages.some(({ isOngoing }) => isOngoing) && flapping.hasStopped;
   };
   const isDown = ({ outages, maxDowntimeMs }: (typeof streams)[number]) =>
     outages.some(({ from, to }) => to - Math.max(from, countsFrom) > maxDowntimeMs);
-  return streams.every(isSteady) || streams.some(isDown);
+  return streams.every(isSteady) || streams.some((stream) => isDown(stream) || stream.flapping.isExcessive);
 }

@@ -1,0 +1,78 @@
+import { type TimeSpan, getDurationMs } from '../../util/time-span.ts';
+import { type RequestStream, minSteadySuccesses } from '../history/requests.ts';
+import { type Outage, getMedianLatencyMs, listOutages } from './outages.ts';
+
+/*
+ * The definition of flapping: outages that keep coming back, although each of them may be within the limit. It adds up
+ * time instead of counting outages, because one more failure can merge two outages, and must not improve the verdict.
+ */
+
+/** A fault may cause a failover and a failback. */
+const outagesPerFault = 2;
+
+/** Uptime between two outages is as bad as downtime if it is shorter than this share of the downtime limit. */
+const briefUptimeShare = 1 / 3;
+
+/** Fewer failures are stray errors, not a service that went down. */
+const minFailures = 3;
+
+/** A service that hangs is down too, even if it answers in the end. A service that is always slow is not. */
+const minHang = { ms: 3000, medians: 10 };
+
+/** A service that went down repeatedly has stopped doing so once it stays up this many times as long as before. */
+const uptimeFactor = 1.5;
+
+/** The number of most recent uptimes that this is compared with. */
+const recentUptimeCount = 3;
+
+/** What one stream's outages amount to. */
+export interface FlappingAssessment {
+  /** The times that the service went down, in order. */
+  readonly outages: readonly Outage[];
+  /** Whether they cost more than a failover and a failback may. */
+  readonly isExcessive: boolean;
+  /** Whether the service has stayed up long enough to show that no further outage follows. */
+  readonly hasStopped: boolean;
+}
+
+/** Returns the outages in which the service was really down. While failures are excused, that takes more of them. */
+function listSubstantialOutages(stream: RequestStream, excusedUntil: number): readonly Outage[] {
+  const minHangMs = Math.max(minHang.ms, minHang.medians * getMedianLatencyMs(stream.requests));
+  return listOutages(stream, excusedUntil).filter((outage) =>
+    outage.to <= excusedUntil
+      ? outage.failures >= minSteadySuccesses
+      : outage.failures >= minFailures || getDurationMs(outage) >= minHangMs,
+  );
+}
+
+const listUptimesMs = (outages: readonly TimeSpan[]): readonly number[] =>
+  outages.slice(1).map(({ from }, n) => from - (outages[n]?.to ?? from));
+
+/**
+ * Decides whether a stream flaps.
+ * @param excusedUntil - see `listOutages`
+ * @param countsFrom - in epoch milliseconds. Outages that ended earlier do not count towards `isExcessive`
+ */
+export function assessFlapping(
+  stream: RequestStream,
+  excusedUntil: number,
+  countsFrom = -Infinity,
+): FlappingAssessment {
+  const { requests, maxDowntimeMs: limitMs } = stream;
+  const briefMs = briefUptimeShare * limitMs;
+  const exceedsAllowance = (spans: readonly TimeSpan[]) => {
+    // An outage over the limit is a violation of its own, which the user may have accepted.
+    const downtimes = spans.map((span) => Math.min(getDurationMs(span), limitMs));
+    const costs = [...downtimes, ...listUptimesMs(spans).filter((ms) => ms < briefMs)];
+    return costs.reduce((sum, ms) => sum + ms, 0) > outagesPerFault * limitMs + (outagesPerFault - 1) * briefMs;
+  };
+  const outages = listSubstantialOutages(stream, excusedUntil);
+  const maxWatchMs = exceedsAllowance(outages) ? limitMs : briefMs;
+  const uptimes = listUptimesMs(outages.slice(-recentUptimeCount - 1)).filter((ms) => ms < maxWatchMs);
+  const watchMs = Math.min(maxWatchMs, uptimeFactor * Math.max(0, ...uptimes));
+  return {
+    outages,
+    isExcessive: exceedsAllowance(outages.filter(({ to }) => to > countsFrom)),
+    hasStopped: (requests.at(-1)?.to ?? 0) - (outages.at(-1)?.to ?? -Infinity) >= watchMs,
+  };
+}
