@@ -89,7 +89,8 @@ const acceptedRisksSchema = namedEntriesSchema(
   .describe(
     'The [violations](scenarios.md#violations) that `lab check`, `lab test` and random faults report as warnings ' +
       'instead of failures. Each key is a violation type (`lost-writes`), optionally limited to one scenario ' +
-      '(`partition/lost-writes`), and its value is your reason for accepting the risk.',
+      '(`partition/lost-writes`), and its value is your reason for accepting the risk. ' +
+      '`lost-writes` also accepts `stale-reads`.',
   );
 
 const expectationsSchema = namedEntriesSchema(

@@ -9,8 +9,8 @@ const suite = 'lab check';
 /** Returns a scenario's figures under the names that `--json` gives them. */
 function listFigures(result: ScenarioFigures): JunitProperties {
   const { downtimeMs, stream, totalDowntimeMs, phases, cpuPressure } = result;
-  const { requests, failedRequests, acknowledgedWrites, lostWrites } = result;
-  const counts = { requests, failedRequests, acknowledgedWrites, lostWrites };
+  const { requests, failedRequests, acknowledgedWrites, lostWrites, lateWrites } = result;
+  const counts = { requests, failedRequests, acknowledgedWrites, lostWrites, lateWrites };
   return { downtimeMs, stream, totalDowntimeMs, ...phases, cpuPressure, ...counts };
 }
 

@@ -40,6 +40,13 @@ export interface WriteLoss {
   readonly missingFrom?: string;
 }
 
+/** `count` of the `acknowledged` writes that a later read did not return. */
+interface MissingWrites {
+  count: number;
+  acknowledged: number;
+  losses?: readonly WriteLoss[];
+}
+
 /** The data that each type of violation carries. Durations are in milliseconds. */
 interface ViolationFields {
   /** A single-instance resource is active on several nodes. `reasons` are the probes' explanations. */
@@ -66,8 +73,10 @@ interface ViolationFields {
   unhealthy: Described;
   /** The cluster never settles. */
   unstable: object;
-  /** `count` writes are missing from the final read. Another `staleCount` were missing only from earlier reads. */
-  'lost-writes': { count: number; staleCount: number; acknowledged: number; losses?: readonly WriteLoss[] };
+  /** The writes are missing from the last read. */
+  'lost-writes': MissingWrites;
+  /** The writes were missing from a read, but the last read returned them. */
+  'stale-reads': MissingWrites;
   'duplicate-writes': { count: number };
   /** The read client kept failing after the cluster had settled. `movedTo` is the guest that took over, if any. */
   'read-failed': ClientError & { movedTo?: string };
@@ -126,6 +135,7 @@ export type ViolationCategory = 'data' | 'exclusivity' | 'availability' | 'incon
 export const violationCategories: Readonly<Record<ViolationType, ViolationCategory>> = {
   'lost-writes': 'data',
   'duplicate-writes': 'data',
+  'stale-reads': 'data',
   'split-brain': 'exclusivity',
   'concurrent-writers': 'exclusivity',
   'not-running': 'availability',
@@ -161,6 +171,10 @@ export const isRequestViolation = (
   violation: Violation,
 ): violation is Violation<'read-failed' | 'downtime' | 'failing-requests' | 'flapping'> =>
   ['read-failed', 'downtime', 'failing-requests', 'flapping'].includes(violation.type);
+
+/** Checks whether a violation is that reads lacked acknowledged writes, whether or not they turned up later. */
+export const isMissingWritesViolation = (violation: Violation): violation is Violation<'lost-writes' | 'stale-reads'> =>
+  ['lost-writes', 'stale-reads'].includes(violation.type);
 
 /** Checks whether a violation means that a resource is not where it should be. The scheduler may know why. */
 export const isPlacementViolation = ({ type }: Violation): boolean =>

@@ -1,6 +1,7 @@
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { shiftSpans, getDurationMs } from '../../util/time-span.ts';
-import type { ClientActivity, ClientIncident } from './data.ts';
+import type { ClientActivity, ClientIncident, ClientRequestRecord } from './data.ts';
+import { missingWriteFates } from './wording/violations.ts';
 import { findDuplicateValues } from '../verdict/checkers/duplicate-writes.ts';
 import { type LostWrite, findLostWrites } from '../verdict/checkers/lost-writes.ts';
 import { listOutages } from '../verdict/outages.ts';
@@ -23,8 +24,11 @@ export function mergeClientActivity(runs: readonly ClientHistory[], began: numbe
 /** Converts client operations to the requests and incidents shown in the report. */
 export function buildClientActivity(clients: ClientHistory): ClientActivity {
   const { operations } = clients;
-  const lost = findLostWrites(clients);
-  const badWrites = new Map<number | undefined, 'lost' | 'twice'>([
+  const missing = findLostWrites(clients);
+  const lost = missing.filter(({ isLate }) => !isLate);
+  const late = missing.filter(({ isLate }) => isLate);
+  const badWrites = new Map<number | undefined, ClientRequestRecord['wrong']>([
+    ...late.map(({ number }) => [number, 'late'] as const),
     ...findDuplicateValues(operations).map((number) => [number, 'twice'] as const),
     ...lost.map(({ number }) => [number, 'lost'] as const),
   ]);
@@ -46,7 +50,8 @@ export function buildClientActivity(clients: ClientHistory): ClientActivity {
         to,
         message: `${names.join(' and ')} were active at the same time`,
       })),
-      ...groupLostWrites(lost),
+      ...groupMissingWrites(late, missingWriteFates.late),
+      ...groupMissingWrites(lost, missingWriteFates.lost),
     ],
   };
 }
@@ -60,10 +65,10 @@ function listOutageIncidents(stream: RequestStream): readonly ClientIncident[] {
     });
 }
 
-/** Groups lost writes that are at most 2 s apart into a single incident. */
-function groupLostWrites(lost: readonly LostWrite[]): readonly ClientIncident[] {
+/** Groups writes that are at most 2 s apart into a single incident. */
+function groupMissingWrites(writes: readonly LostWrite[], fate: string): readonly ClientIncident[] {
   const groups: { from: number; to: number; count: number; instances: Set<string> }[] = [];
-  for (const { to, instance } of lost.toSorted((a, b) => a.to - b.to)) {
+  for (const { to, instance } of writes.toSorted((a, b) => a.to - b.to)) {
     let group = groups.at(-1);
     if (!group || to - group.to > 2000) {
       group = { from: to, to, count: 0, instances: new Set() };
@@ -75,6 +80,6 @@ function groupLostWrites(lost: readonly LostWrite[]): readonly ClientIncident[] 
   }
   return groups.map(({ from, to, count, instances }) => {
     const by = instances.size > 0 ? `, acknowledged by ${[...instances].join(' and ')}` : '';
-    return { from, to, message: `${pluralize(count, 'write')} lost${by}` };
+    return { from, to, message: `${pluralize(count, 'write')} ${fate}${by}` };
   });
 }

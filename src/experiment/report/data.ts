@@ -23,8 +23,8 @@ export interface ClientRequestRecord extends TimedRequest {
   readonly is: 'write' | 'read';
   /** The service instance that responded. Empty if unknown. */
   readonly by: string;
-  /** Set for an acknowledged write that is missing from, or duplicated in, a later read. */
-  readonly wrong?: 'lost' | 'twice';
+  /** Set for an acknowledged write that is missing from the last read, only from earlier ones, or duplicated. */
+  readonly wrong?: 'lost' | 'late' | 'twice';
 }
 
 /** An interval in which the clients observed a problem. */

@@ -54,12 +54,16 @@ function groupIntoFailures(
   return failures.length > 0 ? failures : group('inconclusive', 'unknown');
 }
 
+/** Whoever can afford to lose writes can afford to see them late. The reverse does not hold. */
+const coversType = ({ type }: Exemption, violation: Violation): boolean =>
+  type === violation.type || (type === 'lost-writes' && violation.type === 'stale-reads');
+
 /** An exemption covers only transient violations: the cluster must be healthy at the start and at the end. */
 function findExemption(exemptions: readonly Exemption[], scenario: string, violation: Violation) {
   if (violation.persists || violation.phase === 'setup') return undefined;
   return exemptions.find(
     (exemption) =>
-      exemption.type === violation.type &&
+      coversType(exemption, violation) &&
       (exemption.scenario ?? scenario) === scenario &&
       (exemption.resource ?? violation.resource) === violation.resource,
   );

@@ -3,7 +3,7 @@ import { listAcknowledgedWrites, type ClientHistory, listRequestStreams } from '
 import { listOutages } from './outages.ts';
 import { type OutagePhases, type ExplainedOutage, explainOutage } from './outage-phases.ts';
 import type { ScenarioRecord } from '../history/record.ts';
-import { countLostWrites } from './checkers/lost-writes.ts';
+import { findLostWrites } from './checkers/lost-writes.ts';
 import { hasFinalRead } from './checkers/client-reads.ts';
 import { getFaultPeriod } from '../history/samples.ts';
 import { getExcusedUntil } from './checkers/availability.ts';
@@ -30,6 +30,8 @@ export interface ScenarioFigures {
   readonly acknowledgedWrites?: number;
   /** The acknowledged writes that are missing from the final read. */
   readonly lostWrites?: number;
+  /** The acknowledged writes that only earlier reads lacked. Undefined if there are none. */
+  readonly lateWrites?: number;
 }
 
 type MeasuredRecord = Pick<ScenarioRecord, 'histories' | 'events'>;
@@ -67,9 +69,11 @@ function countRequests(runs: readonly ClientHistory[]): ScenarioFigures {
   const requests = { requests: operations.length, failedRequests: operations.filter((op) => !op.answered).length };
   const acknowledgedWrites = listAcknowledgedWrites(operations).length;
   if (acknowledgedWrites === 0) return requests;
-  const lostWrites = runs.reduce((sum, run) => sum + countLostWrites(run).count, 0);
+  const missing = runs.flatMap(findLostWrites);
+  const lostWrites = missing.filter(({ isLate }) => !isLate).length;
+  const lateWrites = missing.length - lostWrites || undefined;
   const isKnown = lostWrites > 0 || runs.every(hasFinalRead);
-  return { ...requests, acknowledgedWrites, lostWrites: isKnown ? lostWrites : undefined };
+  return { ...requests, acknowledgedWrites, lostWrites: isKnown ? lostWrites : undefined, lateWrites };
 }
 
 /** Computes a scenario's figures. */

@@ -1,7 +1,7 @@
 import { findScenarioFindings, type ScenarioFinding } from './findings.ts';
 import type { CheckRecording, PolicySettings, ScenarioRecord } from '../history/record.ts';
 import { mayNeedRejoin } from './rejoin.ts';
-import { violationCategories } from '../history/violation.ts';
+import { isMissingWritesViolation, violationCategories } from '../history/violation.ts';
 import { isConclusive } from '../history/evidence.ts';
 
 /* Turns what `lab check` recorded into findings and an exit code. Nothing in this folder does I/O or reads a clock. */
@@ -30,7 +30,7 @@ function identifyCause({ resource, scenario }: ScenarioRecord, finding: Scenario
   if (violation.type === 'blind-spot') return [violation.detail];
   if (violation.type === 'risk') return [violation.topic ?? violation.detail];
   if (severity === 'warning') return [resource, violation.type];
-  if (violation.type === 'lost-writes') return [resource, violation.type, finding.evidence.find(isConclusive)?.type];
+  if (isMissingWritesViolation(violation)) return [resource, violation.type, finding.evidence.find(isConclusive)?.type];
   if ('detail' in violation && severity === 'failed') return [violation.detail];
   return [resource, violation.type, finding.evidence[0] ?? [scenario, violation]];
 }

@@ -40,14 +40,7 @@ test.for<[string, Violation]>([
   ['a was fenced, but only b or c should have been', buildViolation('unexpected-fencing', { expected: ['b', 'c'] })],
   ['the cluster did not reach a stable state', buildViolation('unstable')],
   ['3 acknowledged writes lost (10 acknowledged in total)', buildViolation('lost-writes')],
-  [
-    '1 acknowledged write temporarily missing from reads (10 acknowledged in total)',
-    buildViolation('lost-writes', { count: 0, staleCount: 1 }),
-  ],
-  [
-    '3 acknowledged writes lost, and 2 more temporarily missing (10 acknowledged in total)',
-    buildViolation('lost-writes', { staleCount: 2 }),
-  ],
+  ['1 acknowledged write temporarily missing from reads (10 acknowledged in total)', buildViolation('stale-reads')],
   ['2 writes stored more than once', buildViolation('duplicate-writes')],
   ['the read client keeps failing', buildViolation('read-failed')],
   ['the read client keeps failing after failover to b', buildViolation('read-failed', { movedTo: 'b' })],
@@ -223,6 +216,7 @@ describe('a scenario’s results', () => {
       /cluster\.expectations\.web\.replicas/,
     ],
     ['unexplained lost writes', buildViolation('lost-writes'), {}, /cluster\.accept\.lost-writes/],
+    ['late writes', buildViolation('stale-reads'), {}, /cluster\.accept\.stale-reads/],
     ['explained lost writes', buildViolation('lost-writes'), { evidence: [{ type: 'cluster', detail: 'x' }] }, /^$/],
   ])('choose the hint for %s', ([, violation, observed, hint]) => {
     const [result] = listResults([buildRecord('power', [violation], { hint: 'the usual remedy', ...observed })]);

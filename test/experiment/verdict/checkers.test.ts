@@ -205,15 +205,14 @@ describe('clients', () => {
       [markUnanswered(writeOperation(9, 0, 0)), ...writes, readOperation(6, 1, 2, 3)],
       [],
     ],
-    [
-      'lose writes',
-      [...writes, readOperation(6, 1)],
-      [{ type: 'lost-writes', count: 2, staleCount: 0, acknowledged: 3 }],
-    ],
+    ['lose writes', [...writes, readOperation(6, 1)], [{ type: 'lost-writes', count: 2, acknowledged: 3 }]],
     [
       'miss writes temporarily',
       [...writes, readOperation(6), readOperation(8), readOperation(10, 1, 2)],
-      [{ type: 'lost-writes', count: 1, staleCount: 2 }],
+      [
+        { type: 'lost-writes', count: 1 },
+        { type: 'stale-reads', count: 2 },
+      ],
     ],
     ['read a write twice', [...writes, readOperation(6, 1, 2, 2, 3)], [{ type: 'duplicate-writes', count: 1 }]],
     [

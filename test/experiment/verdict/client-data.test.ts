@@ -12,7 +12,7 @@ import { findActiveInstanceOverlaps } from '../../../src/experiment/verdict/chec
 import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 import { type HistoryOverrides, simulateFault } from './scripted-history.ts';
 import { faultAt, buildPowerLoss } from './measured-record.ts';
-import { listResults, buildRecord } from './records.ts';
+import { buildRecord, exempt, judgeHistory, listResults } from './records.ts';
 import { type BootIds, checkReboots } from '../../../src/experiment/verdict/checkers/reboots.ts';
 
 const finalReadFailed = 'the final client read failed, so writes may have been lost';
@@ -101,9 +101,22 @@ test.each<[string, readonly ClientOperation[], readonly string[]]>([
 test('a write from an earlier fault must still be read', () => {
   const history = buildTestHistory([writeOperation(3, 0, 10), readOperation(20, 1, 3)], { earlierWrites: [1, 2] });
 
-  expect(checkHistory(history)).toEqual([
-    { type: 'lost-writes', count: 1, staleCount: 0, acknowledged: 3, losses: [] },
-  ]);
+  expect(checkHistory(history)).toEqual([{ type: 'lost-writes', count: 1, acknowledged: 3, losses: [] }]);
+});
+
+test.for([
+  { accepted: 'stale-reads', last: [1, 2], findings: ['warning stale-reads'], exitCode: 0 },
+  { accepted: 'stale-reads', last: [1], findings: ['failed lost-writes', 'warning stale-reads'], exitCode: 1 },
+  { accepted: 'stale-reads', last: [], findings: ['failed lost-writes'], exitCode: 1 },
+  { accepted: 'lost-writes', last: [1, 2], findings: ['warning stale-reads'], exitCode: 0 },
+  { accepted: 'lost-writes', last: [1], findings: ['warning lost-writes', 'warning stale-reads'], exitCode: 0 },
+  { accepted: 'downtime', last: [1, 2], findings: ['failed stale-reads'], exitCode: 1 },
+] as const)('with $accepted accepted, two writes go missing and $last return', ({ accepted, last, ...expected }) => {
+  const writes = [writeOperation(1, 0, 10), writeOperation(2, 20, 30)];
+  const operations = [...writes, readOperation(40), readOperation(50, ...last)];
+  const history = buildPowerLoss({ clients: { operations, began: faultAt, maxDowntimeMs: 60_000 } });
+
+  expect(judgeHistory(history, { exemptions: [exempt(accepted)] })).toEqual(expected);
 });
 
 describe('lost writes are attributed', () => {

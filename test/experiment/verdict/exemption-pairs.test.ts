@@ -11,7 +11,8 @@ import {
 } from './records.ts';
 
 test.for(failingTypes)('exempting %s never hides another type of violation', (exempted) => {
-  for (const other of violationTypes.filter((type) => type !== exempted)) {
+  const covered = exempted === 'lost-writes' ? [exempted, 'stale-reads'] : [exempted];
+  for (const other of violationTypes.filter((type) => !covered.includes(type))) {
     const pair = [buildViolation(exempted), buildViolation(other)];
     const alone = judgeRecord(buildRecord('power', [buildViolation(other)]));
     const arrangements = [pair, pair.toReversed()].flatMap((violations) => [

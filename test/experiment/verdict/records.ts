@@ -7,7 +7,8 @@ import type { Violation, ViolationType } from '../../../src/experiment/history/v
 const placement = { resource: 'web', state: 'runs', nodes: ['a'] } as const;
 
 const exampleFields: { readonly [Type in ViolationType]: Omit<Violation<Type>, 'type'> } = {
-  'lost-writes': { count: 3, staleCount: 0, acknowledged: 10 },
+  'lost-writes': { count: 3, acknowledged: 10 },
+  'stale-reads': { count: 1, acknowledged: 10 },
   'duplicate-writes': { count: 2 },
   'split-brain': { ...placement, nodes: ['a', 'b'], reasons: [] },
   'concurrent-writers': { instances: ['a', 'b'] },

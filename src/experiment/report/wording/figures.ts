@@ -26,6 +26,10 @@ export const figureColumns = {
     title: 'lost writes',
     format: (figures) => formatShare(figures.lostWrites, figures.acknowledgedWrites),
   },
+  lateWrites: {
+    title: 'late writes',
+    format: (figures) => formatShare(figures.lateWrites, figures.acknowledgedWrites),
+  },
 } as const satisfies Record<string, FigureColumn>;
 
 /** Formats the longest outage as `9.9 s`, or as `9.9 s (writes)` if there are several streams. */

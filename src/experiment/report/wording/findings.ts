@@ -2,6 +2,7 @@ import type { FaultHistory } from '../../history/fault-history.ts';
 import { type FailureEvidence, isConclusive } from '../../history/evidence.ts';
 import { type ScenarioFinding, findScenarioFindings } from '../../verdict/findings.ts';
 import {
+  isMissingWritesViolation,
   isPlacementViolation,
   isRequestViolation,
   type Violation,
@@ -61,7 +62,9 @@ export function describeCauses({ violation, related, evidence }: ScenarioFinding
   others.delete(describeViolation(violation));
   const causes = new Set([
     ...(isRequestViolation(violation) && violation.error ? [`client error: ${violation.error}`] : []),
-    ...(violation.type === 'lost-writes' ? (violation.losses ?? []).slice(0, maxRelated).map(describeWriteLoss) : []),
+    ...(isMissingWritesViolation(violation)
+      ? (violation.losses ?? []).slice(0, maxRelated).map(describeWriteLoss)
+      : []),
     ...('reasons' in violation ? violation.reasons : []),
     ...[...others].slice(0, maxRelated),
     ...evidence.filter((item) => isDirect(item, violation)).map(describeEvidence),

@@ -67,6 +67,8 @@ function getHint(record: ScenarioRecord, finding: ScenarioFinding): string | und
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;
   if (type === 'lost-writes' && !evidence.some(isConclusive))
     return `acknowledge writes only once they are on shared or replicated storage; ${describeAcceptance(type)}`;
+  if (type === 'stale-reads' && !evidence.some(isConclusive))
+    return `read from the primary, or replicate synchronously; ${describeAcceptance(type)}`;
   if (type === 'split-brain' && phase === 'fault' && !persists && record.histories?.[0]?.fences === false)
     return describeAcceptance(type);
   const isFailedFailover = phase === 'fault' && violationCategories[type] === 'availability';

@@ -13,11 +13,12 @@ type Placement = Pick<Violation<'not-moved'>, 'resource' | 'state' | 'nodes'>;
 const describePlacement = ({ resource, state, nodes }: Placement, verb = 'is') =>
   `${resource} ${verb} ${stateAdjectives[state]} on ${joinWithAnd(nodes)}`;
 
-function describeLostWrites({ count, staleCount, acknowledged }: Violation<'lost-writes'>): string {
-  const total = `(${acknowledged} acknowledged in total)`;
-  const stale = staleCount > 0 ? `, and ${staleCount} more temporarily missing` : '';
-  if (count > 0) return `${pluralize(count, 'acknowledged write')} lost${stale} ${total}`;
-  return `${pluralize(staleCount, 'acknowledged write')} temporarily missing from reads ${total}`;
+/** What became of a write that a read lacked. The verdict and the chart use the same words. */
+export const missingWriteFates = { lost: 'lost', late: 'temporarily missing from reads' } as const;
+
+function describeMissingWrites({ type, count, acknowledged }: Violation<'lost-writes' | 'stale-reads'>): string {
+  const fate = missingWriteFates[type === 'lost-writes' ? 'lost' : 'late'];
+  return `${pluralize(count, 'acknowledged write')} ${fate} (${acknowledged} acknowledged in total)`;
 }
 
 function describeUnexpectedFencing({ node, expected }: Violation<'unexpected-fencing'>): string {
@@ -53,7 +54,7 @@ function describeFailingRequests(violation: Violation<'failing-requests' | 'faul
   return `${describeStream(stream)} kept failing${when}: ${rate} over ${formatElapsed(ms)}`;
 }
 
-/** Says which node acknowledged lost writes, and which lacked them. */
+/** Says which node acknowledged missing writes, and which lacked them. */
 export function describeWriteLoss({ count, acknowledgedBy, missingFrom }: WriteLoss): string {
   const acknowledged = `${acknowledgedBy} acknowledged ${pluralize(count, 'write')}`;
   if (missingFrom === undefined) return `${acknowledged} that a later read lacked`;
@@ -99,7 +100,8 @@ export function describeViolation(violation: Violation): string {
     case 'unstable':
       return 'the cluster did not reach a stable state';
     case 'lost-writes':
-      return describeLostWrites(violation);
+    case 'stale-reads':
+      return describeMissingWrites(violation);
     case 'duplicate-writes':
       return `${pluralize(violation.count, 'write')} stored more than once`;
     case 'read-failed':

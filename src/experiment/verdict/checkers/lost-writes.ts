@@ -12,9 +12,11 @@ export interface LostWrite {
   readonly instance: string;
   /** The start time of the first read that did not return the value. */
   readonly readFrom: number;
+  /** Set if the last read did return it. Otherwise, it is lost. */
+  readonly isLate: boolean;
 }
 
-/** Finds lost writes. Every read must return all writes that were acknowledged before it started. */
+/** Finds the lost and the late writes. Every read must return all writes that were acknowledged before it started. */
 export function findLostWrites({
   operations,
   earlierWrites = [],
@@ -24,17 +26,10 @@ export function findLostWrites({
   return writes.flatMap(({ numbers, to, instance }) =>
     numbers.flatMap((number) => {
       const read = reads.find((candidate) => to < candidate.from && !candidate.numbers.has(number));
-      return read ? [{ number, to, instance, readFrom: read.from }] : [];
+      const isLate = reads.at(-1)?.numbers.has(number) === true;
+      return read ? [{ number, to, instance, readFrom: read.from, isLate }] : [];
     }),
   );
-}
-
-/** Counts the acknowledged writes that are missing from the last read, and those missing only from earlier ones. */
-export function countLostWrites(clients: ClientHistory): { count: number; staleCount: number } {
-  const missing = findLostWrites(clients);
-  const surviving = new Set(listSuccessfulReads(clients.operations).at(-1)?.numbers);
-  const count = missing.filter(({ number }) => !surviving.has(number)).length;
-  return { count, staleCount: missing.length - count };
 }
 
 /**
@@ -53,13 +48,17 @@ function listServingNodes({ rule, expectations, periods }: FaultHistory) {
     });
 }
 
-/** Groups the lost writes by the node that acknowledged them and the node that lacked them, the largest group first. */
-function listWriteLosses(history: FaultHistory, clients: ClientHistory): readonly WriteLoss[] {
+/** Groups missing writes by the node that acknowledged them and the node that lacked them, the largest group first. */
+function listWriteLosses(
+  history: FaultHistory,
+  clients: ClientHistory,
+  writes: readonly LostWrite[],
+): readonly WriteLoss[] {
   const serving = listServingNodes(history);
   const findNodeBefore = (ms: number) => (serving.findLast(({ at }) => at <= clients.began + ms) ?? serving[0])?.node;
   const findNodeAfter = (ms: number) => (serving.find(({ at }) => at >= clients.began + ms) ?? serving.at(-1))?.node;
   const losses = new Map<string, WriteLoss>();
-  for (const { to, instance, readFrom } of findLostWrites(clients).filter((write) => Number.isFinite(write.to))) {
+  for (const { to, instance, readFrom } of writes.filter((write) => Number.isFinite(write.to))) {
     const missingFrom = findNodeAfter(readFrom);
     // If the service moved between two samples, the write went to whichever node does not lack it.
     const node = findNodeBefore(to) === missingFrom ? findNodeAfter(to) : findNodeBefore(to);
@@ -71,12 +70,17 @@ function listWriteLosses(history: FaultHistory, clients: ClientHistory): readonl
   return [...losses.values()].sort((a, b) => b.count - a.count);
 }
 
-/** Checks that every read returned all the writes that were acknowledged before it. */
+/** Checks that every read returned all the writes that were acknowledged before it. A late write is not lost. */
 export function checkLostWrites(history: FaultHistory): readonly Violation[] {
   const { clients } = history;
   if (!clients) return [];
-  const { count, staleCount } = countLostWrites(clients);
-  if (count + staleCount === 0) return [];
+  const missing = findLostWrites(clients);
   const acknowledged = listAcknowledgedWrites(clients.operations).length + (clients.earlierWrites?.length ?? 0);
-  return [{ type: 'lost-writes', count, staleCount, acknowledged, losses: listWriteLosses(history, clients) }];
+  const report = (type: 'lost-writes' | 'stale-reads', writes: readonly LostWrite[]): readonly Violation[] =>
+    writes.length > 0
+      ? [{ type, count: writes.length, acknowledged, losses: listWriteLosses(history, clients, writes) }]
+      : [];
+  const lost = missing.filter(({ isLate }) => !isLate);
+  const late = missing.filter(({ isLate }) => isLate);
+  return [...report('lost-writes', lost), ...report('stale-reads', late)];
 }

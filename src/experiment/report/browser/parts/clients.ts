@@ -17,13 +17,14 @@ interface Plot {
   readonly guests: readonly string[];
 }
 
-/** Draws the latency plot, with a dot for each response and a cross for each lost or duplicate write. */
+/** Draws the latencies: a dot for each response, a ring for a late write and a cross for a lost or duplicate one. */
 export const drawClientRequests: ChartPartRenderer = ({ clients, guests }, scale, partTop) => {
   if (!clients) return { shapes: [], height: 0 };
   const plot = { scale, top: partTop + 4, guests };
   const shown = clients.requests.filter((request) => scale.isVisible(request));
   const correct = shown.filter(({ answered, wrong }) => answered && !wrong);
-  const wrong = shown.filter(({ answered, wrong }) => answered && wrong);
+  const late = shown.filter(({ answered, wrong }) => answered && wrong === 'late');
+  const wrong = shown.filter(({ answered, wrong }) => answered && wrong && wrong !== 'late');
   const unanswered = shown.filter(({ answered }) => !answered);
   const shapes = [
     drawPartHeading('clients', plot.top),
@@ -31,12 +32,14 @@ export const drawClientRequests: ChartPartRenderer = ({ clients, guests }, scale
     ...drawResponses(plot, correct, dot, { class: 'answers', 'stroke-width': 4, 'stroke-linecap': 'round' }),
     ...drawUnanswered(plot, unanswered),
     ...drawIncidents(plot, clients.troubles),
+    ...drawResponses(plot, late, ring, { class: 'late-writes', 'stroke-width': 1.5 }),
     ...drawResponses(plot, wrong, cross, { class: 'wrong-writes', 'stroke-width': 2 }),
   ];
   return { shapes, height: plotHeight + 26 };
 };
 
 const dot = (x: number, y: number) => `M${x},${y}h0`;
+const ring = (x: number, y: number) => `M${x - 4},${y}a4,4 0 1 0 8,0a4,4 0 1 0 -8,0`;
 const cross = (x: number, y: number) => `M${x - 4},${y - 4}l8,8m0,-8l-8,8`;
 
 /** Maps a latency to a y coordinate on a logarithmic scale from 10 ms to 10 s. */
