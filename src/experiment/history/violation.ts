@@ -24,6 +24,8 @@ interface ClientError {
 /** An outage of `ms`. `stream` names its `RequestStream` if there are several. */
 interface StreamOutage extends ClientError {
   ms: number;
+  /** Set if the outage had not ended when the measurement did, so that `ms` is only a lower bound. */
+  neverRecovered?: true;
   stream?: string;
 }
 

@@ -1,6 +1,7 @@
 import { pluralize, formatElapsed } from '../../util/text.ts';
 import { shiftSpans, getDurationMs } from '../../util/time-span.ts';
 import type { ClientActivity, ClientIncident, ClientRequestRecord } from './data.ts';
+import { qualifyDuration } from './wording/figures.ts';
 import { missingWriteFates } from './wording/violations.ts';
 import { findDuplicateValues } from '../verdict/checkers/duplicate-writes.ts';
 import { type LostWrite, findLostWrites } from '../verdict/checkers/lost-writes.ts';
@@ -59,9 +60,9 @@ export function buildClientActivity(clients: ClientHistory): ClientActivity {
 function listOutageIncidents(stream: RequestStream): readonly ClientIncident[] {
   return listOutages(stream)
     .filter((outage) => getDurationMs(outage) > outageThresholdMs)
-    .map(({ from, to, gaps }) => {
+    .map(({ from, to, gaps, neverRecovered }) => {
       const problem = gaps.length > 1 ? `some ${stream.name} failed` : `no answer to ${stream.name}`;
-      return { from, to, message: `${problem} for ${formatElapsed(to - from)}` };
+      return { from, to, message: `${problem} for ${qualifyDuration(formatElapsed(to - from), neverRecovered)}` };
     });
 }
 

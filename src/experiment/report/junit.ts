@@ -3,7 +3,7 @@ import { redactSecretsInData } from '../../model/redact.ts';
 import { escapeControlCharacters } from '../../util/text.ts';
 
 /** A test case's measurements. Undefined values are omitted. */
-export type JunitProperties = Readonly<Record<string, number | string | undefined>>;
+export type JunitProperties = Readonly<Record<string, number | string | boolean | undefined>>;
 
 /** A test's result, or the reason why it has none. */
 export interface JunitTestCase {
@@ -42,7 +42,7 @@ function renderTestCase({ name, ms, failure, failureDetails, error, skipped, out
     reason && renderXmlElement(tag, { message: toSingleLine(reason.replaceAll(/(?<!:)\n\s*/g, ' | ')) });
   const time = ms === undefined ? undefined : (ms / 1000).toFixed(3);
   const details = failureDetails && toXmlText(failureDetails);
-  return renderXmlElement('testcase', { classname: 'lab', name: toSingleLine(name), time }, [
+  return renderXmlElement('testcase', { classname: 'lab', name, time }, [
     renderProperties(properties),
     failure && renderXmlElement('failure', { message: toSingleLine(failure) }, details),
     renderReason('error', error),
@@ -51,10 +51,25 @@ function renderTestCase({ name, ms, failure, failureDetails, error, skipped, out
   ]);
 }
 
-/** Renders a test suite as JUnit XML for CI services, with secrets redacted. */
+/**
+ * Gives each case the name that the file shows, numbering those that repeat: of several tests with one name, GitLab
+ * keeps only the first (docs.gitlab.com/ci/testing/unit_test_reports).
+ */
+function assignUniqueNames(cases: readonly JunitTestCase[]): readonly JunitTestCase[] {
+  const taken = new Set<string>();
+  return cases.map((testCase) => {
+    const base = toSingleLine(testCase.name);
+    let name = base;
+    for (let n = 2; taken.has(name); n++) name = `${base} (${n})`;
+    taken.add(name);
+    return { ...testCase, name };
+  });
+}
+
+/** Renders a test suite as JUnit XML for CI services, with secrets redacted and no name repeated. */
 export function renderJunitXml(suite: string, cases: readonly JunitTestCase[]): string {
   const count = (key: keyof JunitTestCase) => cases.filter((testCase) => testCase[key] !== undefined).length;
   const counts = { tests: cases.length, failures: count('failure'), errors: count('error'), skipped: count('skipped') };
-  const elements = redactSecretsInData(cases).map(renderTestCase);
+  const elements = assignUniqueNames(redactSecretsInData(cases)).map(renderTestCase);
   return `${renderXmlElement('testsuite', { name: suite, ...counts }, elements)}\n`;
 }

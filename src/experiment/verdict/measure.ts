@@ -18,6 +18,8 @@ export interface ScenarioFigures {
   readonly stream?: string;
   /** The time in which at least one stream had an outage. */
   readonly totalDowntimeMs?: number;
+  /** Set if an outage had not ended when the measurement did, so that both downtimes are only lower bounds. */
+  readonly neverRecovered?: true;
   /** The parts of the longest outage. Pacemaker only. */
   readonly phases?: OutagePhases;
   /** The highest `RecordedRequests.cpuPressure` of the scenario's faults. */
@@ -91,6 +93,7 @@ export function measureScenario(record: MeasuredRecord): ScenarioFigures {
     downtimeMs: longest ? Math.round(getDurationMs(longest)) : 0,
     stream: longest && listRequestStreams(longest.history).length > 1 ? longest.stream.name : undefined,
     totalDowntimeMs: Math.round(getCoveredMs(outages)),
+    neverRecovered: outages.some(({ neverRecovered }) => neverRecovered) || undefined,
     phases: longest && explainOutage(longest)?.phases,
     cpuPressure,
     isStarved: isStarved(cpuPressure) || undefined,

@@ -32,7 +32,7 @@ export interface OutageExplanation {
   readonly starts: readonly LoggedAction[];
 }
 
-/** Checks whether an outage ended only because the fault did. Its length then says how long `lab` waited. */
+/** Checks whether an outage was still going on when the fault was cleared. Its length then says how long `lab` waited. */
 export const outlastsFault = ({ from, to, history }: ExplainedOutage): boolean =>
   from < getClearedAt(history) && to > getClearedAt(history);
 
@@ -51,7 +51,7 @@ function listAffectedNodes({ from, history }: ExplainedOutage, rule: FailoverRul
 export function explainOutage(outage: ExplainedOutage): OutageExplanation | undefined {
   const { from, to, history, events } = outage;
   const { rule, fences } = history;
-  if (!fences || !rule || events.length === 0 || outlastsFault(outage)) return undefined;
+  if (!fences || !rule || events.length === 0 || outage.neverRecovered || outlastsFault(outage)) return undefined;
   const isFailback = from >= getClearedAt(history);
   const nodes = listAffectedNodes(outage, rule);
   const own = events.filter(({ at, guest }) => nodes.includes(guest) && (!isFailback || at >= getClearedAt(history)));

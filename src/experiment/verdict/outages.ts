@@ -11,6 +11,8 @@ export interface Outage extends TimeSpan {
   readonly failures: number;
   /** Set if the requests end before the service is steady again. */
   readonly isOngoing: boolean;
+  /** Set if requests were still failing, all or some of them, at their end. Its length is then a lower bound. */
+  readonly neverRecovered: boolean;
 }
 
 /**
@@ -92,7 +94,12 @@ export function listOutages({ requests, maxDowntimeMs }: RequestStream, excusedU
     successes = hasFailure ? 1 : successes + 1;
   }
   const isOver = isSteadyAt(requests.at(-1)?.to ?? 0);
-  return outages.map((outage) => ({ ...outage, isOngoing: outage === failed && !isOver }));
+  return outages.map((outage) => {
+    const isOngoing = outage === failed && !isOver;
+    // After a partial outage, a few responses in a row prove nothing.
+    const isAnswering = successes >= minSteadySuccesses || (outage.gaps.length === 1 && requests.at(-1)?.answered);
+    return { ...outage, isOngoing, neverRecovered: isOngoing && !isAnswering };
+  });
 }
 
 /** Counts the requests that started during an outage, and those of them that failed. */

@@ -35,6 +35,39 @@ test('maps each verdict and coverage gap to its JUnit element', () => {
   });
 });
 
+test('the names tell a scenario’s targets and findings apart', () => {
+  const results = listResults([
+    buildRecord('crash', [], { subject: 'recovers after sleeper crashes on n1' }),
+    buildRecord('crash', [buildViolation('state-mismatch')], { subject: 'recovers after worker crashes on n1' }),
+    buildRecord('power', [buildViolation('lost-writes'), buildViolation('not-running')]),
+  ]);
+
+  expect(parseJunit(renderCheckJunit(results, [])).cases).toEqual([
+    ['web crash: recovers after sleeper crashes on n1'],
+    ['web crash: recovers after worker crashes on n1', 'failure'],
+    ['web power', 'failure'],
+    ['web power [not-running]', 'failure'],
+  ]);
+});
+
+test('names are unique as the file shows them, whichever command wrote it', () => {
+  const names = ['a b', 'a b (2)', 'a b', 'a\tb', 'password=one1one1', 'password=two2two2'];
+
+  const xml = renderJunitXml(
+    'lab test',
+    names.map((name) => ({ name })),
+  );
+
+  expect(parseJunit(xml).cases.flat()).toEqual([
+    'a b',
+    'a b (2)',
+    'a b (3)',
+    'a b (4)',
+    'password=(secret)',
+    'password=(secret) (2)',
+  ]);
+});
+
 test('an aborted run is an error', () => {
   expect(parseJunit(renderCheckJunit([], [], 'no space')).cases).toEqual([['lab check', 'error']]);
 });

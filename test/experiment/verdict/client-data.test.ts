@@ -92,7 +92,7 @@ test.each<[string, readonly ClientOperation[], readonly string[]]>([
   [
     'a permanent outage',
     [writeOperation(1, 0, 10), markUnanswered({ ...readOperation(70_009), from: 10 })],
-    ['clients could not read for 70.0 s (limit: 60.0 s)', finalReadFailed],
+    ['clients could not read for at least 70.0 s (limit: 60.0 s)', finalReadFailed],
   ],
 ])('judges %s', (_, operations, violations) => {
   expect(runClientCheckers(operations)).toEqual(violations);
@@ -163,7 +163,7 @@ test('a lost write identifies the acknowledging instance and the first read that
   const lost = findLostWrites({
     operations: [writeOperation(1, 0, 10, 'a'), readOperation(20, 1), readOperation(30), readOperation(40)],
   });
-  expect(lost).toEqual([{ number: 1, to: 10, instance: 'a', readFrom: 30 }]);
+  expect(lost).toEqual([{ number: 1, to: 10, instance: 'a', readFrom: 30, isLate: false }]);
 });
 
 test('two instances overlap until the first one receives its last request', () => {

@@ -229,7 +229,7 @@ test('a failback is explained by the successor’s stop', () => {
 });
 
 test('a start phase in which requests kept failing says so', () => {
-  const attempts = buildAttempts(`${'.'.repeat(10)}${'X'.repeat(118)}${'.X'.repeat(100)}.`);
+  const attempts = buildAttempts(`${'.'.repeat(10)}${'X'.repeat(118)}${'.X'.repeat(100)}${'.'.repeat(10)}`);
 
   const { breakdown } = describeOutage({ ...probed, histories: [{ ...history, probe: { ...probe, attempts } }] });
 

@@ -139,6 +139,15 @@ test.for([
   expect(listOutages(toStream(buildWrites(`X${successes(after)}`)))).toMatchObject([{ isOngoing }]);
 });
 
+test.for([
+  { pattern: '.XX', neverRecovered: true },
+  { pattern: '.XX.', neverRecovered: false },
+  { pattern: `.X.X${successes(9)}`, neverRecovered: true },
+  { pattern: `.X.X${successes(10)}`, neverRecovered: false },
+])('after $pattern, the service never recovered: $neverRecovered', ({ pattern, neverRecovered }) => {
+  expect(listOutages(toStream(buildWrites(pattern)))).toMatchObject([{ neverRecovered }]);
+});
+
 test('while failures are excused, any response ends an outage', () => {
   const outages = listOutages(toStream(buildWrites('X.XX.X.X.X.')), 400);
 

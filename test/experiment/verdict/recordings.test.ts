@@ -1,24 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
 import type { CheckRecording } from '../../../src/experiment/history/record.ts';
 import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/report/wording/results.ts';
-import { upgradeHistory } from './records.ts';
+import { readRecording, recordingNames } from './saved-recordings.ts';
 import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
 
 /* Replays whole runs of the default `lab check` on the labs in tools/record/cases, and of some that users reported. */
-
-const directory = 'test/experiment/verdict/recordings';
-const names = readdirSync(directory).map((file) => file.replace(/\.json\.gz$/, ''));
-
-function readRecording(name: string): CheckRecording {
-  const saved = JSON.parse(gunzipSync(readFileSync(`${directory}/${name}.json.gz`)).toString()) as CheckRecording;
-  return {
-    ...saved,
-    records: saved.records.map((item) => ({ ...item, histories: item.histories?.map(upgradeHistory) })),
-  };
-}
 
 function replay(recording: CheckRecording) {
   const { outcomes, exitCode } = applyPolicy(recording);
@@ -56,20 +43,23 @@ const expectedFailures: Readonly<Record<string, readonly RegExp[]>> = {
   'postfix-wrapper': [/mta failed to start.*\ncause +postfix.service has no process.*wraps postfix@-.service/],
   'second-server': [/the second start launched a second server/],
   'sentinel-lost-writes': [
-    /^\d+ acknowledged writes lost.*\ncause +redis2 acknowledged 99 writes.*\n.*\n +split-brain/,
+    /^146 acknowledged writes lost.*\ncause +split-brain.*\n +115 acknowledged writes temporarily missing/,
   ],
   'sentinel-masterauth': [/r1 is unhealthy.*\ncause +r1 logged .*NOAUTH/],
   'tftp-apart': [/boot-ip is running on node2, but tftp .* node1\ncause .*\nfix +set sequential=true in together-set/],
 };
 
-test.for([...new Set([...names, ...Object.keys(expectedFailures)])])('%s gets its verdict and cause', (name) => {
-  const expected = expectedFailures[name] ?? [];
+test.for([...new Set([...recordingNames, ...Object.keys(expectedFailures)])])(
+  '%s gets its verdict and cause',
+  (name) => {
+    const expected = expectedFailures[name] ?? [];
 
-  const { failures, exitCode } = replay(readRecording(name));
+    const { failures, exitCode } = replay(readRecording(name));
 
-  expect(failures).toEqual(expected.map((pattern) => expect.stringMatching(pattern) as string));
-  expect(exitCode).toBe(expected.length > 0 ? 1 : 0);
-});
+    expect(failures).toEqual(expected.map((pattern) => expect.stringMatching(pattern) as string));
+    expect(exitCode).toBe(expected.length > 0 ? 1 : 0);
+  },
+);
 
 test('scenarios that would repeat a failure are skipped, not passed', () => {
   const { select } = replay(readRecording('dnsmasq-bound'));

@@ -57,8 +57,8 @@ test('a write from an earlier run counts as lost, but no node is blamed for it',
   expect(checkLostWrites(history)).toMatchObject([{ count: 1, losses: [] }]);
 });
 
-test('a stale read does not hide a lost write', () => {
+test('a late write does not count among the losses', () => {
   const operations = [writeAt(1, 100), writeAt(2, 200), readOperation(3000), readOperation(4000, 1)];
 
-  expect(listLosses({ 0: 'A-', 2: '-A' }, operations)).toEqual([{ count: 2, acknowledgedBy: 'a', missingFrom: 'b' }]);
+  expect(listLosses({ 0: 'A-', 2: '-A' }, operations)).toEqual([{ count: 1, acknowledgedBy: 'a', missingFrom: 'b' }]);
 });

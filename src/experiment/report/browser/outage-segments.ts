@@ -20,21 +20,19 @@ const phases = [
 
 const formatTitle = (name: string, ms: number) => `${name} ${(ms / 1000).toFixed(1)} s`;
 
-/** Returns a single segment for an outage whose phases are unknown. */
-export const toOutageSegment = ({ from, to }: TimeRange): OutageSegment => ({
-  from,
-  to,
-  title: formatTitle('down', to - from),
-  colour: reportPalette.bad,
-  isDark: true,
-});
+/** Returns a single segment for one of a scenario's outages, without its phases. */
+export function toOutageSegment({ from, to }: TimeRange, title = formatTitle('down', to - from)): OutageSegment {
+  return { from, to, title, colour: reportPalette.bad, isDark: true };
+}
 
 /** Divides a scenario's longest outage into its phases. Empty if it had no outage. */
 export function listOutageSegments({ figures, availability }: TimedVerdict): readonly OutageSegment[] {
   const [outage] = availability?.outages ?? [];
   if (!outage) return [];
   const durations = figures?.phases;
-  if (!durations) return [toOutageSegment(outage)];
+  // The table's cell says whether the duration is only a lower bound.
+  const downtime = figures?.cells.downtime;
+  if (!durations) return [toOutageSegment(outage, downtime && `down ${downtime}`)];
   let to = outage.from;
   return phases.flatMap(({ key, name, colour, isDark }) => {
     const ms = durations[key] ?? 0;

@@ -14,10 +14,18 @@ const formatShare = (part?: number, total?: number) =>
 /** Always uses seconds, which fit the column and are easy to compare. */
 const formatDuration = (ms?: number) => (ms === undefined ? '' : `${(ms / 1000).toFixed(1)} s`);
 
+/** Marks the duration of an outage that never ended as a lower bound. */
+export const qualifyDuration = (duration: string, neverRecovered?: boolean): string =>
+  neverRecovered ? `at least ${duration}` : duration;
+
+/** Like `qualifyDuration`, but short enough for a column. */
+const formatDowntimeCell = (ms: number | undefined, { neverRecovered }: ScenarioFigures) =>
+  (neverRecovered ? '≥ ' : '') + formatDuration(ms);
+
 export const figureColumns = {
-  downtime: { title: 'downtime', format: ({ downtimeMs }) => formatDuration(downtimeMs) },
+  downtime: { title: 'downtime', format: (figures) => formatDowntimeCell(figures.downtimeMs, figures) },
   stream: { title: 'stream', format: ({ stream = '' }) => stream },
-  totalDowntime: { title: 'total downtime', format: ({ totalDowntimeMs }) => formatDuration(totalDowntimeMs) },
+  totalDowntime: { title: 'total downtime', format: (figures) => formatDowntimeCell(figures.totalDowntimeMs, figures) },
   failedRequests: {
     title: 'failed requests',
     format: (figures) => formatShare(figures.failedRequests, figures.requests),
@@ -33,13 +41,14 @@ export const figureColumns = {
 } as const satisfies Record<string, FigureColumn>;
 
 /** Formats the longest outage as `9.9 s`, or as `9.9 s (writes)` if there are several streams. */
-export const formatLongestDowntime = ({ downtimeMs, stream }: ScenarioFigures): string =>
-  formatDuration(downtimeMs) + (stream === undefined ? '' : ` (${stream})`);
+export const formatLongestDowntime = ({ downtimeMs, stream, neverRecovered }: ScenarioFigures): string =>
+  qualifyDuration(formatDuration(downtimeMs), neverRecovered) + (stream === undefined ? '' : ` (${stream})`);
 
 /** Describes the total downtime if it is at least a second and a tenth more than the longest outage. */
-export function describeTotalDowntime({ downtimeMs = 0, totalDowntimeMs = 0 }: ScenarioFigures): string | undefined {
+export function describeTotalDowntime(figures: ScenarioFigures): string | undefined {
+  const { downtimeMs = 0, totalDowntimeMs = 0, neverRecovered } = figures;
   if (totalDowntimeMs - downtimeMs < Math.max(1000, downtimeMs / 10)) return undefined;
-  return `all outages add up to ${formatElapsed(totalDowntimeMs)}`;
+  return `all outages add up to ${qualifyDuration(formatElapsed(totalDowntimeMs), neverRecovered)}`;
 }
 
 /** Summarises figures in one sentence. Returns undefined if nothing was measured. */

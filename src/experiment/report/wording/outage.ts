@@ -61,6 +61,10 @@ function explainUnsteadiness({ gaps, to, stream }: ExplainedOutage, startMs = 0)
 /** Describes the phases of a scenario's longest outage, and the setting behind the longest phase. */
 export function describeOutage(record: ScenarioRecord): OutageBreakdown {
   const [outage] = listScenarioOutages(record);
+  if (outage?.neverRecovered) {
+    const remark = outlastsFault(outage) ? ', although the fault had been cleared' : '';
+    return { breakdown: `the service had not recovered when the measurement ended${remark}` };
+  }
   if (outage && outlastsFault(outage)) return { breakdown: 'the service did not recover until the fault was cleared' };
   const explanation = outage && explainOutage(outage);
   const { settings } = record;

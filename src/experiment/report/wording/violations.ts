@@ -1,6 +1,7 @@
 import { formatElapsed, joinWithAnd, pluralize } from '../../../util/text.ts';
 import type { Violation, WriteLoss } from '../../history/violation.ts';
 import type { ActiveState } from '../../history/cluster-state.ts';
+import { qualifyDuration } from './figures.ts';
 
 const stateAdjectives: Readonly<Record<ActiveState, string>> = {
   runs: 'running',
@@ -33,25 +34,26 @@ function describeMismatch(violation: Violation<'state-mismatch'>): string {
   return `the cluster reports that ${describePlacement({ ...violation, nodes: reportedNodes })}, but it is not`;
 }
 
-function describeDowntime({ ms, limitMs, stream, endpoints }: Violation<'downtime'>): string {
+function describeDowntime({ ms, neverRecovered, limitMs, stream, endpoints }: Violation<'downtime'>): string {
   const ofClients = stream ? `clients could not ${stream === 'reads' ? 'read' : 'write'}` : 'clients got no response';
   const problem = endpoints ? `${joinWithAnd(endpoints)} accepted no connection` : ofClients;
-  return `${problem} for ${formatElapsed(ms)} (limit: ${formatElapsed(limitMs)})`;
+  return `${problem} for ${qualifyDuration(formatElapsed(ms), neverRecovered)} (limit: ${formatElapsed(limitMs)})`;
 }
 
 const describeStream = (stream = 'requests') => (stream.includes(':') ? `connections to ${stream}` : stream);
 
-function describeFlapping({ stream, outages, ms, downtimeMs }: Violation<'flapping'>): string {
-  const extent = `${outages} outages in ${formatElapsed(ms)}, ${formatElapsed(downtimeMs)} in total`;
+function describeFlapping({ stream, outages, ms, downtimeMs, neverRecovered }: Violation<'flapping'>): string {
+  const total = qualifyDuration(formatElapsed(downtimeMs), neverRecovered);
+  const extent = `${outages} outages in ${formatElapsed(ms)}, ${total} in total`;
   return `the service is flapping: ${describeStream(stream)} had ${extent}`;
 }
 
 function describeFailingRequests(violation: Violation<'failing-requests' | 'faulty-node-errors'>): string {
-  const { type, phase, stream, failed, requests, ms } = violation;
+  const { type, phase, stream, failed, requests, ms, neverRecovered } = violation;
   const afterFailover = phase === 'fault' ? ' after the failover' : '';
   const when = type === 'faulty-node-errors' ? ' while clients could choose the faulty node' : afterFailover;
   const rate = `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %)`;
-  return `${describeStream(stream)} kept failing${when}: ${rate} over ${formatElapsed(ms)}`;
+  return `${describeStream(stream)} kept failing${when}: ${rate} over ${qualifyDuration(formatElapsed(ms), neverRecovered)}`;
 }
 
 /** Says which node acknowledged missing writes, and which lacked them. */

@@ -44,6 +44,7 @@ type AvailabilityViolation = Violation<'downtime' | 'failing-requests' | 'faulty
 function checkStream(history: FaultHistory, stream: RequestStream): AvailabilityViolation | undefined {
   const describe = (outage: Outage) => ({
     ms: getDurationMs(outage),
+    neverRecovered: outage.neverRecovered || undefined,
     error: findTypicalError(stream.requests, outage.to),
   });
   const outage = findExcessiveOutage(history, stream, getExcusedUntil(history));
@@ -91,6 +92,7 @@ export function checkFlapping(history: FaultHistory): readonly Violation[] {
         stream: streams.length > 1 ? stream.name : undefined,
         outages: outages.length,
         ms: last.to - first.from,
+        neverRecovered: last.neverRecovered || undefined,
         downtimeMs: getCoveredMs(outages),
         error: findTypicalError(stream.requests, last.to),
         persists: !hasStopped && !isFaultActive(history),

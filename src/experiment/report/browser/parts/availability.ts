@@ -14,7 +14,7 @@ export const drawAvailability: ChartPartRenderer = ({ judged }, scale, top) => {
     const { measured = [], outages = [], partial = [] } = scenario.availability ?? {};
     const [longest = { from: 0, to: 0 }, ...others] = outages;
     // Another stream's outage usually coincides with the longest one, which is drawn over it.
-    const lesser = others.map(toOutageSegment);
+    const lesser = others.map((outage) => toOutageSegment(outage));
     const main = [...listOutageSegments(scenario), ...partial.map((span) => ({ ...span, ...partialOutage }))];
     const segments = [...lesser, ...main];
     const labels = [...lesser.filter(({ from, to }) => to <= longest.from || from >= longest.to), ...main]
