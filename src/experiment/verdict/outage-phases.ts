@@ -32,7 +32,7 @@ export interface OutageExplanation {
   readonly starts: readonly LoggedAction[];
 }
 
-/** Checks whether an outage was still going on when the fault was cleared. Its length then says how long `lab` waited. */
+/** Checks whether an outage went on until the fault was cleared. Its length then says how long `lab` waited. */
 export const outlastsFault = ({ from, to, history }: ExplainedOutage): boolean =>
   from < getClearedAt(history) && to > getClearedAt(history);
 

@@ -41,7 +41,7 @@ test.for([
   expect(listTypes(buildFault(buildWrites(pattern)))).toEqual([]);
 });
 
-test('flapping that stops fails a single fault, but not a test, which may have injected a fault for each outage', () => {
+test('flapping that stops fails a single fault, but not a test, which may have a fault for each outage', () => {
   const pattern = flap(5, 9, 30) + up(3);
 
   expect(judgeHistory(buildFault(buildWrites(pattern))).findings).toEqual(['failed flapping']);

@@ -53,7 +53,8 @@ function describeFailingRequests(violation: Violation<'failing-requests' | 'faul
   const afterFailover = phase === 'fault' ? ' after the failover' : '';
   const when = type === 'faulty-node-errors' ? ' while clients could choose the faulty node' : afterFailover;
   const rate = `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %)`;
-  return `${describeStream(stream)} kept failing${when}: ${rate} over ${qualifyDuration(formatElapsed(ms), neverRecovered)}`;
+  const duration = qualifyDuration(formatElapsed(ms), neverRecovered);
+  return `${describeStream(stream)} kept failing${when}: ${rate} over ${duration}`;
 }
 
 /** Says which node acknowledged missing writes, and which lacked them. */
