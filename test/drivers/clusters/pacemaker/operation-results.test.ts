@@ -36,10 +36,15 @@ describe.for(capturedVersions)('with Pacemaker %s', (version) => {
     ]);
   });
 
-  test('a monitor that was requested after the degraded result is in progress', () => {
-    const xml = read('degraded').replaceAll(/(call="-1".* last-rc-change="[^"]*) 2027"/g, '$1 2028"');
+  test('a pending monitor is in progress if no result was unexpected', () => {
+    expect(parseCrmMon(read('degraded').replaceAll(/<failure .*/g, '')).changing).toEqual(['limp', 'db']);
+  });
 
-    expect(parseCrmMon(xml).changing).toEqual(['limp', 'db']);
+  test("a degraded monitor's pending entry does not hide a pending stop", () => {
+    const stop = '<operation_history call="-1" task="stop" rc="193"/>';
+    const xml = read('degraded').replace(/<resource_history id="limp".*/, `$&${stop}`);
+
+    expect(parseCrmMon(xml).changing).toEqual(['limp']);
   });
 
   test('a healthy result of another monitor does not end the degradation', () => {
@@ -48,4 +53,11 @@ describe.for(capturedVersions)('with Pacemaker %s', (version) => {
 
     expect(listDegraded(xml)).toContain('limp on n1');
   });
+});
+
+test("nothing is in progress after a degraded replica's promotion has cancelled its monitor", () => {
+  const state = parseCrmMon(readCaptured('2.1.5', 'promoted.xml'));
+
+  expect(state).toMatchObject({ failed: [], changing: [] });
+  expect(state.degraded.map(({ node }) => node)).toEqual(['frederick', 'frederick']);
 });

@@ -125,18 +125,26 @@ export const listDegradedInstances = (elements: readonly Element[]): readonly De
     .filter(({ resource, node }) => findHistories(elements, resource, node).some(isStillDegraded));
 
 /**
- * Whether a `resource` element shows a monitor as pending although it has returned. Only an expected result replaces
- * the pending entry, so a first run that fails or is degraded leaves it behind (Pacemaker 2.1.5 and 3.0.0).
+ * Whether a `resource` element's pending monitor may be long over. Only an expected result replaces the pending
+ * entry, so a first run that fails or is degraded leaves it behind, even once a change of role has cancelled that
+ * monitor (Pacemaker 2.1.5 and 3.0.0). If the monitor is really in progress, the controller is not idle.
  */
 export function hasStalePendingMonitor(resource: Element, elements: readonly Element[]): boolean {
   const { id, pending, role } = resource.attributes;
   if (pending !== 'Monitoring') return false;
   if (role === 'Stopped') return true;
-  const operations = getChildElements(resource, 'node')
-    .flatMap(({ attributes }) => findHistories(elements, stripCloneSuffix(id), attributes.name))
-    .flatMap(listOperations);
-  const hasReturned = ({ interval, changedAt }: RecordedOperation) =>
-    operations.some((result) => result.call >= 0 && result.interval === interval && result.changedAt >= changedAt);
-  const pendingOperations = operations.filter(({ call }) => call < 0);
-  return pendingOperations.length > 0 && pendingOperations.every(hasReturned);
+  const plainId = stripCloneSuffix(id);
+  const hasUnexpectedResult = (node: string | undefined) =>
+    elements.some(
+      (element) =>
+        element.name === 'failure' && element.attributes.node === node && getFailedResourceId(element) === plainId,
+    );
+  // crm_mon shows only one of a resource's pending operations.
+  const hasPendingAction = (node: string | undefined) =>
+    findHistories(elements, plainId, node)
+      .flatMap(listOperations)
+      .some(({ call, interval }) => call < 0 && interval === undefined);
+  return getChildElements(resource, 'node').some(
+    ({ attributes: { name } }) => hasUnexpectedResult(name) && !hasPendingAction(name),
+  );
 }
