@@ -5,9 +5,12 @@ import {
   type ClientHistory,
   listSuccessfulReads,
   listAcknowledgedWrites,
-  minSteadySuccesses,
 } from '../history/requests.ts';
+import { assertDefined } from '../../util/assert-defined.ts';
+import { findInstanceId } from './instance-id.ts';
+import { type PendingRequest, RequestPacer } from './request-pacer.ts';
 import { type RequestSource, waitForRequests } from './request-source.ts';
+import { WriteValues } from './write-values.ts';
 
 /** A history line in the format that Jepsen's checkers read. */
 export interface JepsenHistoryLine {
@@ -30,33 +33,6 @@ export type ClientRequestSender = (
   number?: number,
 ) => Promise<{ readonly answered: boolean; readonly message: string }>;
 
-/** How many writes, and how many reads, may be in progress at once while the service responds. */
-const clientCount = 3;
-
-/** In an outage, all clients may be stuck in a timeout. Further requests then detect the recovery at this interval. */
-const outageIntervalMs = 250;
-
-/** A request that takes this long is probably caught in an outage. */
-const hangMs = 1000;
-
-/** A request uses about this fraction of the time until the next one. */
-const cpuShare = 1 / 3;
-
-/**
- * Returns the time from the start of one request to the start of the next in the same stream. The clients share the
- * CPUs with the guests, so without a rate limit they would slow down the failover that they measure. The fastest
- * request approximates the CPU time of one, so the clients use about a third of a CPU, or more at the minimum rate.
- * @param hasRecovered - set if there is no failover left to slow down, and a verdict only needs more successes
- */
-export const getRequestIntervalMs = (fastestRequestMs: number, hasRecovered = false): number =>
-  Math.min(500, Math.max(30, hasRecovered ? fastestRequestMs : fastestRequestMs / cpuShare));
-
-/**
- * Each client run writes numbers from a previously unused range of this size, so that a test can start its own
- * clients.
- */
-const rangeSize = 1_000_000;
-
 /** The clients' initial request failed, before any fault was injected. */
 export class FirstRequestFailedError extends LabError {}
 
@@ -74,6 +50,8 @@ export interface ClientLoopOptions {
   readonly log: (line: JepsenHistoryLine) => void;
   /** The clients' names, for error messages. Read-only clients, which only test availability, have no `write`. */
   readonly programs: { readonly read: string; readonly write?: string };
+  /** The names of the lab's guests, with one of which an instance's ID starts. */
+  readonly guests: readonly string[];
   readonly maxDowntimeMs: number;
   readonly signal?: AbortSignal;
 }
@@ -100,15 +78,16 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
     });
     return {
       async measure(isEnough, isFinal) {
-        requests.isMeasuring = true;
+        requests.pacer.isMeasuring = true;
         const isDone = () => hasFailed() || isEnough(toRequests(requests.listWithOverdue()));
         await waitForRequests(isDone, maxDowntimeMs, signal);
-        requests.isMeasuring = false;
+        requests.pacer.isMeasuring = false;
         // Without requests, there is nothing to judge.
         if (hasFailed()) await stop();
         if (isFinal) await stopSource();
-        await requests.readUntilAnswered(maxDowntimeMs);
-        return toRequests(operations);
+        const finalRead = await requests.readUntilAnswered(maxDowntimeMs);
+        // Other requests may have ended while the read was parsed.
+        return toRequests(operations.slice(0, operations.lastIndexOf(finalRead) + 1));
       },
       stop: stopSource,
     };
@@ -144,9 +123,7 @@ function sendUntilStopped(requests: RequestRecorder) {
         );
         sent.add(request);
       }
-      const hasRecovered = requests.isMeasuring && requests.operations.at(-1)?.answered;
-      const intervalMs = getRequestIntervalMs(requests.fastestMs, hasRecovered);
-      await setTimeout(intervalMs, undefined, stopping).catch(() => undefined);
+      await setTimeout(requests.pacer.intervalMs, undefined, stopping).catch(() => undefined);
     }
     await Promise.all(sent);
   }
@@ -164,27 +141,23 @@ function sendUntilStopped(requests: RequestRecorder) {
 class RequestRecorder {
   /** Sorted by end time. */
   readonly operations: ClientOperation[] = [];
-  /** The duration of the fastest request that was answered. */
-  fastestMs = Infinity;
-  /** Set while a verdict is waiting for requests. */
-  isMeasuring = false;
+  readonly pacer: RequestPacer;
   readonly #options: ClientLoopOptions;
   readonly #startedAt = performance.now();
-  /** The numbers that belong to this run. All others are ignored. */
-  #range = { first: 0, end: Infinity };
-  /** The requests in progress. */
-  readonly #pending = new Set<Pick<ClientOperation, 'f' | 'from'>>();
+  /** Undefined without a writer, since any numbers in a response are then meaningless. */
+  readonly #values?: WriteValues;
   /** The Jepsen processes that have no request in progress. */
   readonly #idleProcesses: number[] = [];
   #nextProcess = 0;
-  #nextValue = 0;
-  #nextRead = 0;
-  /** How many reads must still succeed after the last one that failed. */
-  #readsToConfirm = 0;
   #index = 0;
+  /** Set while `readUntilAnswered` waits for its turn, which other reads must not take. */
+  #isReadWaiting = false;
 
   constructor(options: ClientLoopOptions) {
+    const hasWriter = options.programs.write !== undefined;
     this.#options = options;
+    this.#values = hasWriter ? new WriteValues() : undefined;
+    this.pacer = new RequestPacer(hasWriter);
   }
 
   /** Returns the milliseconds since the clients started. */
@@ -193,84 +166,50 @@ class RequestRecorder {
   }
 
   /**
-   * Picks this run's range and writes its first number.
+   * Reads which numbers are in use, and writes this run's first one.
    * @throws LabError
    */
   async initialize(): Promise<void> {
     const { read, write } = this.#options.programs;
-    const sendOrThrow = async (f: ClientOperation['f'], name: string) => {
-      const failure = await this.send(f);
-      if (failure !== undefined)
-        throw new FirstRequestFailedError(`${name} failed before any fault was injected: ${failure}`);
+    const assertAnswered = ({ answered, error = '' }: ClientOperation, name: string) => {
+      if (!answered) throw new FirstRequestFailedError(`${name} failed before any fault was injected: ${error}`);
     };
-    // Without a writer, any numbers in a response are meaningless.
-    if (write === undefined) this.#range = { first: 0, end: 0 };
-    await sendOrThrow('read', `${read}: the first read`);
+    assertAnswered(await this.send('read'), `${read}: the first read`);
     if (write === undefined) return;
-    // Drop this read from the operations because it contains numbers from earlier runs.
-    const highest = (this.operations.pop()?.numbers ?? []).reduce((a, b) => Math.max(a, b), -1);
-    this.#nextValue = Math.ceil((highest + 1) / rangeSize) * rangeSize;
-    this.#range = { first: this.#nextValue, end: this.#nextValue + rangeSize };
-    await sendOrThrow('add', `${write}: the first write`);
+    // This read precedes all writes, so it shows nothing about them.
+    this.operations.pop();
+    const firstWrite = await this.send('add');
+    assertAnswered(firstWrite, `${write}: the first write (of the number ${firstWrite.numbers.join()})`);
   }
 
   /** Returns the kinds of request to start now. */
   listDueKinds(): readonly ClientOperation['f'][] {
-    const due = this.#options.programs.write ? { add: true, read: this.#isReadDue() } : { add: false, read: true };
-    return (['add', 'read'] as const).filter((f) => due[f] && this.#canSend(f));
-  }
-
-  /**
-   * Every read returns all numbers, so reads are rarer than writes, and become rarer as the set grows; otherwise an
-   * hour-long run would exhaust memory. While writes succeed but reads are in doubt, a read accompanies each write.
-   */
-  #isReadDue(): boolean {
-    const isHanging = this.#listPending('read').some(({ from }) => this.now() - from > hangMs);
-    const isInDoubt = this.isMeasuring || isHanging || this.#readsToConfirm > 0;
-    const canWrite = this.operations.findLast(({ f }) => f === 'add')?.answered === true;
-    return this.#nextValue >= this.#nextRead || (isInDoubt && canWrite);
-  }
-
-  /** Requests that are merely slow must not pile up. */
-  #canSend(f: ClientOperation['f']): boolean {
-    const pending = this.#listPending(f);
-    if (pending.length < clientCount) return true;
-    const paceMs = this.fastestMs / cpuShare;
-    const lastStartAt = Math.max(...pending.map(({ from }) => from));
-    const isOutage = this.now() - (this.#findLastAnswered(f)?.to ?? 0) > Math.max(hangMs, paceMs);
-    return isOutage && this.now() - lastStartAt >= Math.max(outageIntervalMs, paceMs);
-  }
-
-  #listPending(f: ClientOperation['f']) {
-    return [...this.#pending].filter((request) => request.f === f);
-  }
-
-  #findLastAnswered(f: ClientOperation['f']): ClientOperation | undefined {
-    return this.operations.findLast((operation) => operation.f === f && operation.answered);
+    return this.pacer.listDueKinds(this.now()).filter((f) => f === 'add' || !this.#isReadWaiting);
   }
 
   /** Returns `operations`, plus the requests in progress that a later one has overtaken, as if they had failed. */
   listWithOverdue(): readonly ClientOperation[] {
-    const overdue = [...this.#pending].filter(({ f, from }) => from < (this.#findLastAnswered(f)?.from ?? 0));
     const unanswered = { numbers: [], to: this.now(), answered: false, instance: '' };
-    return [...this.operations, ...overdue.map((request) => ({ ...request, ...unanswered }))];
+    return [...this.operations, ...this.pacer.listOverdue().map((request) => ({ ...request, ...unanswered }))];
   }
 
-  /** Reads all numbers, retrying until `allowedMs` after the last successful read. */
-  async readUntilAnswered(allowedMs: number): Promise<void> {
-    const deadline = (this.#findLastAnswered('read')?.to ?? 0) + allowedMs;
-    while ((await this.send('read')) !== undefined && this.now() <= deadline) await setTimeout(500);
+  /** Reads all numbers, retrying until `allowedMs` after the last successful read. Returns the last attempt. */
+  async readUntilAnswered(allowedMs: number): Promise<ClientOperation> {
+    const deadline = (listSuccessfulReads(this.operations).at(-1)?.to ?? 0) + allowedMs;
+    for (;;) {
+      this.#isReadWaiting = true;
+      while (!this.pacer.hasRoom('read', this.now())) await setTimeout(20);
+      this.#isReadWaiting = false;
+      const read = await this.send('read');
+      if (read.answered || this.now() > deadline) return read;
+      await setTimeout(500);
+    }
   }
 
-  /**
-   * Sends one request.
-   * @returns the client program's output if it failed, otherwise undefined
-   */
-  async send(f: ClientOperation['f']): Promise<string | undefined> {
+  /** Sends one request, and records it. */
+  async send(f: ClientOperation['f']): Promise<ClientOperation> {
     const process = this.#idleProcesses.shift() ?? this.#nextProcess++;
-    const number = f === 'add' ? this.#nextValue++ : null;
-    if (f === 'read') this.#nextRead = this.#nextValue + Math.max(10, (this.#nextValue - this.#range.first) / 20);
-    const from = this.now();
+    const number = f === 'add' ? assertDefined(this.#values, 'a writer').next() : null;
     const logEvent = (type: JepsenHistoryLine['type'], value: number | readonly number[] | null) =>
       this.#options.log({
         type,
@@ -281,21 +220,29 @@ class RequestRecorder {
         index: this.#index++,
       });
     logEvent('invoke', number);
-    const request = { f, from };
-    this.#pending.add(request);
+    const request = this.pacer.start(f, this.now());
+    let answered = false;
+    try {
+      const operation = await this.#perform(request, number);
+      answered = operation.answered;
+      // Jepsen expects a process to stop after an indeterminate request.
+      if (answered) this.#idleProcesses.push(process);
+      if (answered) logEvent('ok', number ?? operation.numbers);
+      else logEvent('info', number);
+      // Later requests may have been recorded while a large read was parsed.
+      this.operations.splice(this.operations.findLastIndex(({ to }) => to <= operation.to) + 1, 0, operation);
+      return operation;
+    } finally {
+      this.pacer.finish(request, answered, this.now());
+    }
+  }
+
+  /** Runs a client and parses its output. The request ends before that, so parsing is no part of the response time. */
+  async #perform(request: PendingRequest, number: number | null): Promise<ClientOperation> {
     const { answered, message } = await this.#options.sendRequest(number ?? undefined);
-    this.#pending.delete(request);
-    if (f === 'read') this.#readsToConfirm = answered ? this.#readsToConfirm - 1 : minSteadySuccesses;
-    // Jepsen expects a process to stop after an indeterminate request.
-    if (answered) this.#idleProcesses.push(process);
-    const { first, end } = this.#range;
-    const read = (message.match(/\d+/g) ?? []).map(Number).filter((value) => value >= first && value < end);
-    if (answered) this.fastestMs = Math.min(this.fastestMs, this.now() - from);
-    if (answered) logEvent('ok', number ?? read);
-    else logEvent('info', number);
-    const numbers = number === null ? read : [number];
-    const response = answered ? { instance: number === null ? '' : message } : { instance: '', error: message };
-    this.operations.push({ f, numbers, from, to: this.now(), answered, ...response });
-    return answered ? undefined : message;
+    const operation = { ...request, to: this.now(), answered, numbers: number === null ? [] : [number], instance: '' };
+    if (!answered) return { ...operation, error: message };
+    if (number !== null) return { ...operation, instance: findInstanceId(message, this.#options.guests) };
+    return { ...operation, numbers: (await this.#values?.parseRead(message)) ?? [] };
   }
 }

@@ -3,6 +3,7 @@ import { findAgentErrorLines } from '../history/error-lines.ts';
 import { runUserProgram } from '../programs/run-program.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import type { ClientConfig } from './client-options.ts';
+import { requestTimeoutMs } from './request-pacer.ts';
 import {
   type ClientRequestSender,
   type JepsenHistoryLine,
@@ -10,8 +11,6 @@ import {
   startClients,
 } from './start-clients.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-
-const requestTimeoutMs = 10_000;
 
 /**
  * Starts the user's programs as clients.
@@ -33,11 +32,12 @@ export function startUserClients(
     const lines: string[] = [];
     const onLine = (line: string) => void lines.push(line);
     const { failure, lastLine, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal, onLine);
-    if (failure === undefined) return { answered: true, message: stdout.replace(/\n$/, '') };
+    if (failure === undefined) return { answered: true, message: stdout };
     // The last line is often only advice, such as psql's "Is the server running on that host?".
     const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
     return { answered: false, message: error ?? failure };
   };
   const programs = { read: relative('', read), write: write && relative('', write) };
-  return startClients({ sendRequest, log, programs, maxDowntimeMs: maxDowntime, signal });
+  const guests = env.LAB_GUESTS?.split(' ') ?? [];
+  return startClients({ sendRequest, log, programs, guests, maxDowntimeMs: maxDowntime, signal });
 }

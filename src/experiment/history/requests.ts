@@ -14,8 +14,9 @@ export interface TimedRequest {
 /** A client request that either writes one number (`add`) or reads all numbers (`read`). */
 export interface ClientOperation extends TimedRequest {
   readonly f: 'add' | 'read';
+  /** A read has only the numbers that the same clients wrote. */
   readonly numbers: readonly number[];
-  /** The service instance that acknowledged a write. Empty if the client program does not print it. */
+  /** The ID of the service instance that acknowledged a write. Empty if the client program printed none. */
   readonly instance: string;
 }
 

@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
-  getRequestIntervalMs,
   type JepsenHistoryLine,
   startClients,
   type ClientRequestSender,
   type ClientLoopOptions,
 } from '../../../src/experiment/clients/start-clients.ts';
+import { getRequestIntervalMs } from '../../../src/experiment/clients/request-pacer.ts';
 import { buildClientActivity } from '../../../src/experiment/report/client-activity.ts';
 import { resolveClientConfig, toClientCliArgs } from '../../../src/experiment/clients/client-options.ts';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
@@ -27,6 +27,7 @@ const start = (sendRequest: ClientRequestSender, options: Partial<ClientLoopOpti
     sendRequest,
     log() {},
     programs: { read: 'read.sh', write: 'write.sh' },
+    guests: ['molly', 'frederick'],
     maxDowntimeMs: 60_000,
     ...options,
   });
@@ -75,7 +76,7 @@ test('clients write and read, producing a Jepsen-compatible history', async () =
   expect(runClientCheckers(clients.history.operations)).toEqual([]);
   expect(lines.slice(0, 4)).toMatchObject([
     { type: 'invoke', f: 'read', value: [0, null], process: 0, index: 0 },
-    { type: 'ok', f: 'read', value: [0, [5, 6, 6]], process: 0, index: 1 },
+    { type: 'ok', f: 'read', value: [0, []], process: 0, index: 1 },
     { type: 'invoke', f: 'add', value: [0, 1_000_000], process: 0, index: 2 },
     { type: 'ok', f: 'add', value: [0, 1_000_000], process: 0, index: 3 },
   ]);
@@ -303,4 +304,52 @@ test('a read that is in progress when a fault begins need not return the writes 
 
   expect(later.earlierWrites?.length).toBeGreaterThan(storedAtSlowRead);
   expect(findLostWrites(later)).toEqual([]);
+});
+
+test('the error about a rejected first write names its number', async () => {
+  const sendRequest = async (number?: number) =>
+    number === undefined ? { answered: true, message: '' } : { answered: false, message: 'smallint out of range' };
+
+  await expect(start(sendRequest)).rejects.toThrow(
+    'write.sh: the first write (of the number 1000000) failed before any fault was injected: smallint out of range',
+  );
+});
+
+test('parsing a large read delays neither its own response nor those to other requests', async () => {
+  const { stored, sendRequest } = createStore();
+  const otherRows = '17\n'.repeat(100_000);
+  const write = { isHeld: false, release: Promise.withResolvers<undefined>(), number: NaN };
+  const logged: JepsenHistoryLine[] = [];
+  const clients = await start(
+    async (number) => {
+      if (number === undefined) {
+        if (!write.isHeld) return sendRequest();
+        // The write's response arrives just after the read's.
+        setImmediate(write.release.resolve, undefined);
+        return { answered: true, message: otherRows + stored.join(' ') };
+      }
+      if (stored.length === 1 && !write.isHeld) {
+        Object.assign(write, { isHeld: true, number });
+        await write.release.promise;
+      }
+      return sendRequest(number);
+    },
+    { log: (line) => logged.push(line) },
+  );
+  onTestFinished(clients.stop);
+  await expect.poll(() => write.isHeld, { timeout: 30_000 }).toBe(true);
+
+  const { operations } = assertDefined((await finish(clients.fromNow())).clients, 'the requests');
+
+  // The log has the order in which the requests were processed, and the history the order of their responses.
+  const isHeldWrite = ({ type, value }: JepsenHistoryLine) => type === 'ok' && value[1] === write.number;
+  expect(logged.findIndex(isHeldWrite)).toBeLessThan(
+    logged.findLastIndex(({ type, f }) => type === 'ok' && f === 'read'),
+  );
+  const { operations: all } = clients.history;
+  expect(all.findIndex(({ f }) => f === 'read')).toBeLessThan(
+    all.findIndex(({ f, numbers }) => f === 'add' && numbers[0] === write.number),
+  );
+  expect(all).toEqual(all.toSorted((a, b) => a.to - b.to));
+  expect(runClientCheckers(operations)).toEqual([]);
 });
