@@ -13,7 +13,7 @@ import {
 } from '../../../../src/drivers/clusters/pacemaker/resource-file/changes.ts';
 import { createResourceFileContext } from '../../../../src/drivers/clusters/pacemaker/resource-file/context.ts';
 import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
-import { translateScriptProperties } from '../../../../src/drivers/clusters/pacemaker/resource-file/portable-properties.ts';
+import * as portable from '../../../../src/drivers/clusters/pacemaker/resource-file/portable-properties.ts';
 import { isMentionedInResourceFile } from '../../../../src/drivers/clusters/pacemaker/resource-file/scan.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
 import { parseLab } from '../../../../src/labs/parse-lab.ts';
@@ -136,7 +136,7 @@ test.each([
     'property cib-bootstrap-options: \\\n\tno-quorum-policy="suicide" \\\n\tpriority-fencing-delay=5s',
   ],
 ])('%s is respelled before pcs or crm sees it', (script, text) => {
-  expect(translateScriptProperties(script)).toEqual({ text, translated: [expect.stringContaining(' as ')] });
+  expect(portable.translateScriptProperties(script)).toEqual({ text, translated: [expect.stringContaining(' as ')] });
 });
 
 test.each([
@@ -144,7 +144,7 @@ test.each([
   'pcs property set my-fencing-enabled=1 note=fencing-enabled',
   'crm configure property fencing-enabled=false\ncrm configure property stonith-enabled=true',
 ])('%s runs as written', (text) => {
-  expect(translateScriptProperties(text)).toEqual({ text, translated: [] });
+  expect(portable.translateScriptProperties(text)).toEqual({ text, translated: [] });
 });
 
 test('a script runs with the portable names, and so does the result of one that bypasses pcs', async () => {

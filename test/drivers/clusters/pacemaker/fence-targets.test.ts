@@ -8,7 +8,7 @@ import {
 } from '../../../../src/drivers/clusters/pacemaker/fencing/unusable-device.ts';
 import { listFenceTargets } from '../../../../src/drivers/clusters/pacemaker/fencing/user-devices.ts';
 import { findWrongFenceTarget } from '../../../../src/drivers/clusters/pacemaker/fencing/wrong-target.ts';
-import { renderUserConfiguration } from '../../../../src/drivers/clusters/pacemaker/resource-file/user-configuration.ts';
+import { createResourceFileSource } from '../../../../src/drivers/clusters/pacemaker/resource-file/source.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
 import { parseXml, renderXmlElement as xml } from '../../../../src/formats/xml.ts';
 import { parseLab } from '../../../../src/labs/parse-lab.ts';
@@ -52,7 +52,7 @@ test('an export with upper-case node names keeps its nodes, and its device is re
   const device = renderDevice('fence_ipmilan', { ip: '198.51.100.1', pcmk_host_list: 'DB1' });
   const { lab, agents } = createLab('replace: true', `<configuration>${nodes}${device}</configuration>`);
 
-  const configuration = renderUserConfiguration(lab, agents);
+  const configuration = createResourceFileSource(lab, agents).known?.configuration;
 
   expect(configuration).toMatch(/uname="db1">[^]*name="rack"/);
   expect(configuration).toContain('name="pcmk_host_map" value="db1:db1"');
@@ -77,7 +77,7 @@ test.each([
   ['pdu', 'DB1=2;db2:2', 'db1:1;db2:2'],
 ])('the %s host map %s is corrected to %s', (device, map, corrected) => {
   const { lab, agents } = createLab(`device: ${device}`);
-  const configuration = parseConfiguration(renderDevice(agents[0]?.name ?? '', { pcmk_host_map: map }));
+  const configuration = parseConfiguration(renderDevice(agents[0].name, { pcmk_host_map: map }));
   const cause = findWrongFenceTarget(lab, agents, configuration, 'db1', ['power']);
   expect(cause?.fix.command).toEqual(corrected && expect.stringContaining(corrected));
 });

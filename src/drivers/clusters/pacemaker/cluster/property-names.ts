@@ -93,5 +93,6 @@ export function describeIgnoredName(name: string, release: string): string {
   const problem = `Pacemaker ${release} ignores ${name}`;
   if (portable !== undefined) return `${problem}; use ${portable}`;
   const next = releases.find(({ since }) => since && isBefore(release, since))?.since;
-  return next ? `${problem}, which was added in ${next}` : `${problem}, which was removed in ${releases[0]?.until}`;
+  if (next) return `${problem}, which was added in ${next}`;
+  return `${problem}, which was removed in ${releases.at(-1)?.until ?? release}`;
 }
