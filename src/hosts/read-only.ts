@@ -46,7 +46,8 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   'corosync-cmapctl': /^[^ -][^ ]*$/,
   'corosync-quorumtool': /^-s/,
   crm_mon: /(^| )-1( |$)/,
-  crm_simulate: /^--(live-check|xml-pipe) --run( --node-down=\S+)?$/,
+  // `--simulate` acts on a temporary copy of the CIB.
+  crm_simulate: /^(--(live-check|xml-pipe) --run( --node-down=\S+)?|--xml-pipe --simulate --output-as=xml)$/,
   crm_verify: /^--xml-pipe$/,
   crmadmin: /^(-D|-S [^ ]*)$/,
   // `date +FORMAT` prints the time. With other arguments, date may set the clock.

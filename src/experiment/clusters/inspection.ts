@@ -1,5 +1,5 @@
 import type { Lab } from '../../config/lab.ts';
-import type { Argv, Host, CommandResult, HostReader } from '../../model/host.ts';
+import type { Argv, Host, CommandResult } from '../../model/host.ts';
 import type { PacemakerState } from '../../drivers/clusters/pacemaker/crm-mon.ts';
 import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
 import type {
@@ -40,7 +40,8 @@ export interface AgentInvocation {
 export interface ResourceAgent {
   /** @param timeoutMs - the timeout to pass to the agent instead of the configured one */
   readonly call: (action: OcfAction, guest: string, timeoutMs?: number) => AgentInvocation;
-  readonly parameters: ReadonlyMap<string, string>;
+  /** Returns the parameters, which rules may vary by guest. Without a guest, it returns those on one of them. */
+  readonly parameters: (guest?: string) => ReadonlyMap<string, string>;
   /** The agent's path in the guest. Omitted for a systemd unit. */
   readonly file?: string;
   /** Set if the cluster sends the agent notifications, which direct calls do not. */
@@ -191,7 +192,7 @@ export interface ClusterInspector {
   /** The scenarios in which no configuration of this software prevents split-brain, and the reason. */
   readonly inherentSplitBrain?: { readonly scenarios: readonly string[]; readonly why: string };
   /** Reads the user-defined resources. */
-  readonly resources: (node: HostReader) => Promise<readonly TopLevelResource[]>;
+  readonly resources: (node: Host) => Promise<readonly TopLevelResource[]>;
   /**
    * Reads one guest's state.
    * @param cached - the previous reading, if only cluster state may have changed. Its probe results can be reused
@@ -209,7 +210,7 @@ export interface ClusterInspector {
     members: ClusterMembers,
     resources: readonly TopLevelResource[],
   ) => ReportedClusterState;
-  readonly readRisks?: (nodes: readonly [HostReader, ...HostReader[]], lab: Lab) => Promise<readonly ConfigRisk[]>;
+  readonly readRisks?: (nodes: readonly [Host, ...Host[]], lab: Lab) => Promise<readonly ConfigRisk[]>;
   /** @param selectedIds - the resources to make predictions for */
   readonly forecast?: (
     node: Host,

@@ -67,7 +67,7 @@ interface Topology {
 }
 
 const isAddressParameter = (address: string, { agent }: PrimitiveResource) =>
-  typeof agent === 'object' && [...agent.parameters.values()].some((value) => value.split('/')[0] === address);
+  typeof agent === 'object' && [...agent.parameters().values()].some((value) => value.split('/')[0] === address);
 
 /** Matches addresses to resources. An agentless service is the only resource, so it owns every extra address. */
 function findVirtualIps(

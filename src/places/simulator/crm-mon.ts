@@ -70,6 +70,16 @@ ${failures.length > 0 ? `  <failures>\n${failures.join('')}  </failures>\n` : ''
 ${bans.length > 0 ? `  <bans>\n${bans.join('')}  </bans>\n` : ''}`;
 }
 
+/** Renders the result of `crm_simulate --simulate --output-as=xml`. Only bans keep a simulated resource stopped. */
+export function renderPredictedState(cluster: PacemakerCluster): string {
+  const resources = cluster.listResources().map((resource) => {
+    const on = cluster.nodes.find(({ name }) => !cluster.isBanned(resource.id, name))?.name;
+    return renderResource(cluster, { ...resource, on, failed: false });
+  });
+  const status = `<revised_cluster_status><resources>\n${resources.join('')}</resources></revised_cluster_status>`;
+  return `<pacemaker-result>${status}</pacemaker-result>\n`;
+}
+
 /** Renders the output of `crm_mon -1`. */
 export function renderCrmMonText(cluster: PacemakerCluster): string {
   const [dc] = cluster.listOnlineNodes();

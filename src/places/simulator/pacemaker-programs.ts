@@ -1,7 +1,7 @@
 import { fail, getopt, type ProgramHandler, succeed } from './call.ts';
 import { Cib, cibPath, isCibSection } from './cib.ts';
 import { findPacemakerCluster, findFencingNode, logFenceOperation } from './pacemaker-cluster.ts';
-import { renderCrmMonText, renderCrmMonXml } from './crm-mon.ts';
+import { renderCrmMonText, renderCrmMonXml, renderPredictedState } from './crm-mon.ts';
 import { fenceGuest } from './fence.ts';
 
 /** The Pacemaker 2.1.5 tools. Their messages when Pacemaker is stopped were recorded on a real guest. */
@@ -200,11 +200,17 @@ const crmAdmin: ProgramHandler = ({ world, machine, args }) => {
   return succeed(`Controller on ${node} in state ${cluster.isSettled ? 'S_IDLE' : 'S_TRANSITION_ENGINE'}: ok\n`);
 };
 
+/** crm_simulate(8). It plans no actions, and predicts the state for the cluster's own CIB, whatever its input. */
+const crmSimulate: ProgramHandler = ({ world, machine, args }) => {
+  const cluster = findPacemakerCluster(world, machine);
+  return succeed(cluster && args.includes('--simulate') ? renderPredictedState(cluster) : '');
+};
+
 export const pacemakerPrograms: Readonly<Record<string, ProgramHandler>> = {
   crmadmin: crmAdmin,
   crm_attribute: crmAttribute,
   crm_node: crmNode,
-  crm_simulate: () => succeed(),
+  crm_simulate: crmSimulate,
   crm_resource: crmResource,
   cibadmin,
   crm_mon: crmMon,

@@ -33,7 +33,7 @@ async function runScenario(scenario: AgentScenario, action: string, { processes 
     ...Object.fromEntries(
       ['call', 'expect', 'ensureRunning', 'ensurePromoted', 'stop', 'kill'].map((name) => [name, call]),
     ),
-    agent: { parameters: new Map([['data', '/srv']]) },
+    agent: { parameters: () => new Map([['data', '/srv']]) },
     subreaper: { undo: call, undoLater: call },
     userMountPaths: [],
     warnings: [],

@@ -1,4 +1,5 @@
-import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+import { listUserResources } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+import { describeLiterally } from './literal-cluster.ts';
 
 /* Builds Pacemaker resources from CIB fragments. */
 
@@ -28,5 +29,5 @@ export function parseCibResources(resources: string, constraints = '') {
   const cib = `<cib><configuration><resources>${resources}</resources>
     <constraints>${constraints}</constraints></configuration></cib>`;
   const status = '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>';
-  return listUserResources(parseCibWithStatus(cib, status));
+  return listUserResources(describeLiterally(cib, status));
 }

@@ -1,18 +1,10 @@
-import { getChildElements, findElement, type Element } from '../../../formats/xml.ts';
+import { getChildElements, type Element } from '../../../formats/xml.ts';
 import { listSelfAndDescendants } from './cib.ts';
 
-/** A CIB primitive, with the context that determines how Pacemaker calls its agent. */
-export interface ConfiguredPrimitive {
-  readonly cib: Element;
-  readonly primitive: Element;
-  /** The enclosing clone's meta attributes, including defaults. Undefined if the primitive is not cloned. */
-  readonly clone?: ReadonlyMap<string, string>;
-}
-
 /** Returns the element that `id-ref` points to, falling back to the element itself. */
-export function resolveIdRef(cib: Element, item: Element): Element {
+export function resolveIdRef(cib: Element | undefined, item: Element): Element {
   const reference = item.attributes['id-ref'];
-  return reference === undefined
+  return reference === undefined || !cib
     ? item
     : (listSelfAndDescendants(cib).find(({ attributes }) => attributes.id === reference) ?? item);
 }
@@ -34,7 +26,7 @@ export function parseCibDurationMs(text = ''): number | undefined {
 }
 
 /** Lists each owner's attribute sets of one kind, such as `meta_attributes`, highest score first. */
-export const listAttributeSets = (cib: Element, owners: readonly (Element | undefined)[], kind: string) =>
+const listAttributeSets = (cib: Element, owners: readonly (Element | undefined)[], kind: string) =>
   owners.flatMap((owner) =>
     getChildElements(owner, kind)
       .map((set) => resolveIdRef(cib, set))
@@ -49,12 +41,6 @@ export function getCibAttributes(cib: Element, owners: readonly (Element | undef
     return [pair.attributes.name ?? name, value] as const;
   });
   return new Map(entries.toReversed());
-}
-
-/** Returns a primitive followed by its template, if it has one. */
-export function getPrimitiveAndTemplate({ cib, primitive }: ConfiguredPrimitive): readonly Element[] {
-  const templates = getChildElements(findElement(cib, 'configuration', 'resources'), 'template');
-  return [primitive, ...templates.filter(({ attributes }) => attributes.id === primitive.attributes.template)];
 }
 
 export const getElementId = ({ attributes: { id = '' } }: Element) => id;

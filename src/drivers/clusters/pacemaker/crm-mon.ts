@@ -223,6 +223,16 @@ export function parseCrmMon(xml: string, failCountXml?: string): PacemakerState 
   };
 }
 
+/**
+ * Parses the state that `crm_simulate --simulate --output-as=xml` predicts, or returns undefined if it printed none. It
+ * exits with 1 if the transition cannot complete, as when an action has to wait for an unmanaged resource, but still
+ * prints the state in which the cluster would be stuck.
+ */
+export function parseSimulatedState(output: string): PacemakerState | undefined {
+  const [, revised] = /<revised_cluster_status>([^]*)<\/revised_cluster_status>/.exec(output) ?? [];
+  return revised === undefined ? undefined : parseCrmMon(`<pacemaker-result>${revised}</pacemaker-result>`);
+}
+
 /** The command that produces the input for `parseCrmMon`. */
 export const crmMonArgv = ['crm_mon', '-1', '--output-as=xml'] as const;
 

@@ -1,66 +1,51 @@
 import { isIP } from 'node:net';
 import { basename, resolve } from 'node:path/posix';
-import {
-  getCibAttributes,
-  type ConfiguredPrimitive,
-  parseCibDurationMs,
-  findElementsByTag,
-  resolveIdRef,
-  listAttributeSets,
-  getPrimitiveAndTemplate,
-} from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
-import { getChildElements, findElement, type Element } from '../../../formats/xml.ts';
 import { sh } from '../../../model/sh.ts';
 import type { OcfAction, AgentInvocation, ResourceAgent } from '../inspection.ts';
+import { listActionsOn, type PlannedAction } from './planned-actions.ts';
 import initAction from './init-action.sh';
 import unitAction from './unit-action.sh';
 import { toFullUnitName } from '../../../drivers/clusters/units.ts';
+import { assertDefined } from '../../../util/assert-defined.ts';
 
 /** Pacemaker's default operation timeout (Pacemaker Explained, "Operation Properties"). */
 export const pacemakerOpTimeoutMs = 20_000;
 
-/** Returns a primitive's enabled operations with the given name. */
-export const listPrimitiveOperations = (configured: ConfiguredPrimitive, name: string): readonly Element[] =>
-  getPrimitiveAndTemplate(configured)
-    .flatMap((owner) =>
-      getChildElements(owner, 'operations').flatMap((list) =>
-        getChildElements(resolveIdRef(configured.cib, list), 'op'),
-      ),
-    )
-    .filter(({ attributes }) => attributes.name === name && attributes.enabled !== 'false');
-
-function getOperationTimeoutMs(configured: ConfiguredPrimitive, name: string): number {
-  const { cib } = configured;
-  const [operation] = listPrimitiveOperations(configured, name);
-  const meta = getCibAttributes(cib, [operation, findElement(cib, 'configuration', 'op_defaults')], 'meta_attributes');
-  return parseCibDurationMs(operation?.attributes.timeout ?? meta.get('timeout')) ?? pacemakerOpTimeoutMs;
-}
-
-/** Returns the actions whose timeout comes from the lab's default (`initialCibFile`) rather than from the user. */
-export function listActionsUsingLabTimeout(configured: ConfiguredPrimitive): readonly string[] {
-  const defaults = findElementsByTag(findElement(configured.cib, 'configuration', 'op_defaults'), 'nvpair');
-  const timeouts = defaults.filter(({ attributes }) => attributes.name === 'timeout');
-  const isLabDefault = ({ attributes }: Element) =>
-    attributes.id === 'op-options-timeout' && attributes.value === '180s';
-  if (timeouts.length === 0 || !timeouts.every(isLabDefault)) return [];
-  const hasExplicitTimeout = (operation: Element) =>
-    operation.attributes.timeout ?? getCibAttributes(configured.cib, [operation], 'meta_attributes').get('timeout');
-  return ['start', 'stop', 'promote', 'demote'].filter(
-    (name) => !listPrimitiveOperations(configured, name).some(hasExplicitTimeout),
-  );
-}
-
 /** The reason why the agent for a remote node connection cannot be called directly. */
 export const builtInAgentReason = 'the agent is built into Pacemaker';
 
-/** Returns a way to call a primitive's agent as Pacemaker would, or the reason why that is not possible. */
-export function buildResourceAgent(configured: ConfiguredPrimitive): ResourceAgent | string {
-  const { cib, primitive, clone } = configured;
-  const owners = getPrimitiveAndTemplate(configured);
-  const { class: standard = '', provider = '', type = '' } = owners.at(-1)?.attributes ?? {};
-  const parameters = getCibAttributes(cib, owners, 'instance_attributes');
-  const callViaScript = (script: string, target: string) => (action: OcfAction) => {
-    const timeoutMs = getOperationTimeoutMs(configured, action === 'probe' ? 'monitor' : action);
+/** Whether an action is a recurring monitor for the promoted role. Pacemaker called that role Master before 2.1. */
+export const isPromotedMonitor = ({ meta }: PlannedAction): boolean =>
+  /^(promoted|master)$/i.test(meta.get('role') ?? '');
+
+/** Lists the recurring monitors of a primitive while it runs. */
+export const listRunningMonitors = (actions: readonly PlannedAction[], guest?: string): readonly PlannedAction[] =>
+  listActionsOn(
+    actions.filter(({ meta }) => meta.get('role')?.toLowerCase() !== 'stopped'),
+    'monitor',
+    guest,
+  );
+
+/** Picks the action whose values a direct call uses. One that Pacemaker would never run gets those of a probe. */
+function selectAction(actions: readonly PlannedAction[], action: OcfAction, guest?: string): PlannedAction {
+  const monitors = listRunningMonitors(actions, guest).toSorted(
+    (a, b) => Number(isPromotedMonitor(a)) - Number(isPromotedMonitor(b)),
+  );
+  const [planned] = action === 'monitor' ? monitors : listActionsOn(actions, action, guest);
+  return assertDefined(planned ?? listActionsOn(actions, 'probe', guest)[0] ?? actions[0], 'an action');
+}
+
+/**
+ * Returns a way to call a primitive's agent as Pacemaker would, or the reason why that is not possible.
+ * @param actions - the primitive's planned actions
+ * @param featureSet - the CIB's crm_feature_set
+ */
+export function buildResourceAgent(actions: readonly PlannedAction[], featureSet: string): ResourceAgent | string {
+  if (actions.length === 0) return 'Pacemaker would run it on no node';
+  const { resource, standard, provider, type, meta } = selectAction(actions, 'start');
+  const parameters = (guest?: string) => selectAction(actions, 'start', guest).parameters;
+  const callViaScript = (script: string, target: string) => (action: OcfAction, guest: string) => {
+    const { timeoutMs } = selectAction(actions, action, guest);
     return { argv: sh(script, action, target), env: {}, timeoutMs };
   };
   const unit = toFullUnitName(type);
@@ -71,31 +56,33 @@ export function buildResourceAgent(configured: ConfiguredPrimitive): ResourceAge
     return { call: callViaScript(initAction, file), parameters, file, initScriptUnit: basename(unit) };
   if (standard !== 'ocf') return `agent class "${standard}" is not supported`;
   if (provider === 'pacemaker' && type === 'remote') return builtInAgentReason;
-  const hasRules = listAttributeSets(cib, owners, 'instance_attributes').some((set) => findElement(set, 'rule'));
-  if (hasRules || [...parameters.values()].includes('lrm://'))
-    return 'resource parameters that are set by rules or cibsecret are not supported';
+  if (actions.some((action) => [...action.parameters.values()].includes('lrm://')))
+    return 'resource parameters that are set with cibsecret are not supported';
 
-  const { id = '' } = primitive.attributes;
   const call = (action: OcfAction, guest: string, agentTimeoutMs?: number): AgentInvocation => {
-    const name = action === 'probe' ? 'monitor' : action;
-    const timeoutMs = getOperationTimeoutMs(configured, name);
+    const planned = selectAction(actions, action, guest);
+    const level = planned.parameters.get('OCF_CHECK_LEVEL');
     const env = {
-      ...toEnvVariables('OCF_RESKEY_', parameters),
-      ...toEnvVariables('OCF_RESKEY_CRM_meta_', getActionMetaAttributes(configured, action, guest), true),
-      OCF_RESKEY_CRM_meta_timeout: String(agentTimeoutMs ?? timeoutMs),
-      OCF_RESKEY_crm_feature_set: cib.attributes.crm_feature_set ?? '',
-      OCF_RESOURCE_INSTANCE: clone?.get('globally-unique') === 'true' ? `${id}:0` : id,
+      ...toEnvVariables('OCF_RESKEY_', planned.parameters),
+      ...toEnvVariables('OCF_RESKEY_CRM_meta_', getDirectCallMeta(planned, action, guest)),
+      OCF_RESKEY_CRM_meta_timeout: String(agentTimeoutMs ?? planned.timeoutMs),
+      OCF_RESKEY_crm_feature_set: featureSet,
+      OCF_RESOURCE_INSTANCE: meta.get('globally_unique') === 'true' ? `${resource}:0` : resource,
       OCF_RESOURCE_PROVIDER: provider,
       OCF_RESOURCE_TYPE: type,
       ...commonAgentEnv,
-      ...getCheckLevelEnv(configured, action),
+      ...(level === undefined ? {} : { OCF_CHECK_LEVEL: level }),
     };
-    return { argv: [file, name], env, timeoutMs };
+    return { argv: [file, action === 'probe' ? 'monitor' : action], env, timeoutMs: planned.timeoutMs };
   };
-  const agent = { call, parameters, file, getsNotifications: clone?.get('notify') === 'true' };
-  if (!clone) return { ...agent, address: getPlainVirtualIp(file, parameters) };
-  if (!clone.has('promoted-max')) return agent;
-  const query = ['--lifetime', 'reboot', '--name', `master-${id}`, '--query', '--quiet'];
+  const agent = { call, parameters, file, getsNotifications: meta.get('notify') === 'true' };
+  if (!meta.has('clone_max')) {
+    const starts = actions.filter(({ name }) => name === 'start');
+    const addresses = new Set(starts.map((start) => getPlainVirtualIp(file, start.parameters)));
+    return { ...agent, address: addresses.size === 1 ? [...addresses][0] : undefined };
+  }
+  if (!meta.has('promoted_max')) return agent;
+  const query = ['--lifetime', 'reboot', '--name', `master-${resource}`, '--query', '--quiet'];
   return { ...agent, score: (guest) => ['crm_attribute', '--node', guest, ...query] };
 }
 
@@ -122,25 +109,20 @@ const commonAgentEnv = {
   PCMK_cluster_type: 'corosync',
 };
 
-const toEnvVariables = (prefix: string, values: ReadonlyMap<string, string>, isMeta = false) =>
-  Object.fromEntries([...values].map(([name, value]) => [prefix + (isMeta ? name.replaceAll('-', '_') : name), value]));
+const toEnvVariables = (prefix: string, values: ReadonlyMap<string, string>) =>
+  Object.fromEntries([...values].map(([name, value]) => [prefix + name, value]));
 
-function getCheckLevelEnv(configured: ConfiguredPrimitive, action: OcfAction): Readonly<Record<string, string>> {
-  const monitors = action === 'monitor' ? listPrimitiveOperations(configured, 'monitor') : [];
-  const level = getCibAttributes(configured.cib, monitors, 'instance_attributes').get('OCF_CHECK_LEVEL');
-  return level === undefined ? {} : { OCF_CHECK_LEVEL: level, OCF_RESKEY_OCF_CHECK_LEVEL: level };
-}
+/** These meta variables describe the scheduler's transition, which a direct call is no part of. */
+const transitionMetaName = /^(notify_.*|on_node_uuid|op_target_rc|role)$/;
 
-function getActionMetaAttributes(
-  configured: ConfiguredPrimitive,
-  action: OcfAction,
-  guest: string,
-): ReadonlyMap<string, string> {
-  const { primitive, clone } = configured;
-  const [monitor] = listPrimitiveOperations(configured, 'monitor');
-  const interval = action === 'monitor' ? (parseCibDurationMs(monitor?.attributes.interval) ?? 10_000) : 0;
-  const meta = new Map([...(clone ?? []), ['on-node', guest], ['interval', String(interval)]]);
-  if (clone?.get('notify') !== 'true') return meta;
+/** Adapts an action's meta variables to a call on one guest, in whatever role, while no other instance runs. */
+function getDirectCallMeta(planned: PlannedAction, action: OcfAction, guest: string): ReadonlyMap<string, string> {
+  const meta = new Map([...planned.meta].filter(([name]) => !transitionMetaName.test(name)));
+  meta.set('on_node', guest);
+  // An agent takes a monitor without an interval for a probe.
+  meta.set('interval', String(action === 'monitor' ? planned.intervalMs || 10_000 : 0));
+  if (meta.has('clone')) meta.set('clone', '0');
+  if (meta.get('notify') !== 'true') return meta;
   // No other instance is running, so each list is either empty or contains just this one (Pacemaker Explained,
   // "Clone Notifications").
   const lists = [
@@ -156,8 +138,8 @@ function getActionMetaAttributes(
     'demote',
   ];
   for (const list of lists) {
-    meta.set(`notify-${list}-uname`, list === action ? guest : ' ');
-    meta.set(`notify-${list}-resource`, list === action ? `${primitive.attributes.id ?? ''}:0` : ' ');
+    meta.set(`notify_${list}_uname`, list === action ? guest : ' ');
+    meta.set(`notify_${list}_resource`, list === action ? `${planned.resource}:0` : ' ');
   }
   return meta;
 }

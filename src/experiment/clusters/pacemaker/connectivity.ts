@@ -1,22 +1,19 @@
-import {
-  getCibAttributes,
-  findElementsByTag,
-  getElementId,
-  parseCibScore,
-} from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
+import { findElementsByTag, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import type { Element } from '../../../formats/xml.ts';
-import type { CibWithStatus } from './resources.ts';
+import { listActionsOn } from './planned-actions.ts';
+import type { ClusterWithMeta } from './resource-meta.ts';
+import { listActionsOf } from './resources.ts';
 
 /**
  * Explains why a network monitoring agent would not trigger a failover. By itself, such an agent only sets a node
  * attribute (Pacemaker Explained, "Moving Resources Due to Connectivity Changes").
  * @returns undefined for other agents, or if a rule acts on the attribute
  */
-export function describeNetworkMonitorRisk({ cib }: CibWithStatus, primitive: Element): string | undefined {
-  const { type } = primitive.attributes;
-  if (type !== 'ping' && type !== 'ethmonitor') return undefined;
-  const id = getElementId(primitive);
-  const parameters = getCibAttributes(cib, [primitive], 'instance_attributes');
+export function describeNetworkMonitorRisk(cluster: ClusterWithMeta, primitive: Element): string | undefined {
+  const { cib } = cluster;
+  const [action] = listActionsOn(listActionsOf(cluster, primitive), 'start');
+  if (action?.type !== 'ping' && action?.type !== 'ethmonitor') return undefined;
+  const { resource: id, type, parameters } = action;
   const name =
     parameters.get('name') ?? (type === 'ping' ? 'pingd' : `ethmonitor-${parameters.get('interface') ?? ''}`);
   const rules = findElementsByTag(cib, 'rule');
@@ -27,9 +24,9 @@ export function describeNetworkMonitorRisk({ cib }: CibWithStatus, primitive: El
   if (!rules.some(usesAsScore))
     return `no rule uses the "${name}" attribute set by ${id}, so a network failure will not trigger a failover`;
   const score = Number(parameters.get('multiplier') ?? 1) * (parameters.get('host_list')?.match(/\S+/g)?.length ?? 1);
-  const stickiness = findElementsByTag(cib, 'nvpair')
-    .filter(({ attributes }) => attributes.name === 'resource-stickiness')
-    .map(({ attributes }) => parseCibScore(attributes.value));
+  const stickiness = [...cluster.actions.keys()].map((other) =>
+    parseCibScore(cluster.getMeta(other, 'resource-stickiness')),
+  );
   return stickiness.some((value) => value >= score)
     ? `${id} sets the "${name}" attribute to at most ${score}, which does not exceed resource-stickiness, ` +
         `so a network failure will not trigger a failover; increase the "multiplier" parameter of ${id}`

@@ -1,5 +1,4 @@
-import { getCibAttributes, getElementId, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
-import { findElement } from '../../../formats/xml.ts';
+import { getElementId, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import { joinWithAnd } from '../../../util/text.ts';
 import type { TopLevelResource, ConfigRisk } from '../inspection.ts';
 import { isCibFalse } from '../../../drivers/clusters/pacemaker/cib.ts';
@@ -11,16 +10,11 @@ import {
   listResourceSets,
   listSetMemberIds,
 } from './constraint-pairs.ts';
-import { type CibWithStatus, listConstraintsByKind, listTopLevelResourceElements } from './resources.ts';
+import { type CibWithStatus, listConstraintsByKind } from './resources.ts';
+import type { ClusterWithMeta } from './resource-meta.ts';
 
-function isInterleaved(cluster: CibWithStatus, { id }: TopLevelResource): boolean {
-  const { cib } = cluster;
-  const owners = [
-    listTopLevelResourceElements(cluster).find((top) => getElementId(top) === id),
-    findElement(cib, 'configuration', 'rsc_defaults'),
-  ];
-  return !isCibFalse(getCibAttributes(cib, owners, 'meta_attributes').get('interleave') ?? 'false');
-}
+const isInterleaved = ({ getMeta }: ClusterWithMeta, { id }: TopLevelResource): boolean =>
+  !isCibFalse(getMeta(id, 'interleave') ?? 'false');
 
 /** Finds the top-level resource that has this ID or contains a primitive with it. */
 const findOwner = (resources: readonly TopLevelResource[], id?: string) =>
@@ -77,7 +71,7 @@ function findIneffectiveColocations(
   return listConstraintsByKind(cluster, 'rsc_colocation').flatMap(({ constraint }): readonly ConfigRisk[] => {
     const [set, otherSet] = listResourceSets(cluster.cib, constraint);
     if (!set || otherSet || isSequentialSet(set)) return [];
-    const ids = listSetMemberIds(set);
+    const ids = listSetMemberIds(cluster.cib, set);
     const [first, ...others] = ids.flatMap((id) => findOwner(resources, id) ?? []);
     if (!first || others.every((other) => areConnected(colocations, first, other))) return [];
     const isNegative = parseCibScore(set.attributes.score ?? constraint.attributes.score) < 0;
@@ -138,7 +132,7 @@ function findColocationRisks(cluster: CibWithStatus, resources: readonly TopLeve
 }
 
 /** Finds order constraints that express only part of what is usually intended. */
-function findOrderRisks(cluster: CibWithStatus, resources: readonly TopLevelResource[]): readonly ConfigRisk[] {
+function findOrderRisks(cluster: ClusterWithMeta, resources: readonly TopLevelResource[]): readonly ConfigRisk[] {
   const orders = listDependencies(cluster, resources, 'rsc_order');
   return orders.flatMap((pair) => {
     const { attributes, primary: first, dependent: then, hasSets } = pair;
@@ -190,7 +184,7 @@ function findOrderRisks(cluster: CibWithStatus, resources: readonly TopLevelReso
 
 /** Finds colocation and order constraints that do less than they appear to. */
 export const findConstraintRisks = (
-  cluster: CibWithStatus,
+  cluster: ClusterWithMeta,
   resources: readonly TopLevelResource[],
 ): readonly ConfigRisk[] => [
   ...findIneffectiveColocations(cluster, resources),

@@ -3,7 +3,7 @@ import { listSelfAndDescendants, parseCibNodeNames } from '../../../drivers/clus
 import { getChildElements, findElement, type Element, renderXmlElement, parseXml } from '../../../formats/xml.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import { getElementIdOrName, getParentElement, type RemovableCibSetting } from './scheduler.ts';
-import { isSequentialSet, listSetMemberIds } from './constraint-pairs.ts';
+import { isSequentialSet } from './constraint-pairs.ts';
 import { listServiceSettings } from './service-settings.ts';
 import type { ResourceExpectation } from '../../history/cluster-state.ts';
 
@@ -69,7 +69,8 @@ function listTighteningEdits(cib: string, colocation: Element, promotableIds: re
     targets.flatMap((target) =>
       target.attributes[name] === value ? [] : buildAttributeEdit(cib, target, name, value),
     );
-  const hasPromotable = (set: Element) => listSetMemberIds(set).some((id) => promotableIds.includes(id));
+  const hasPromotable = (set: Element) =>
+    getChildElements(set).some((member) => promotableIds.includes(getElementId(member)));
   return [
     ...change(
       sets.filter((set) => !isSequentialSet(set)),

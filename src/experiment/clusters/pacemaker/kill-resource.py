@@ -77,7 +77,7 @@ def trace_monitor_action():
     agent = '/usr/lib/ocf/resource.d/%s/%s' % (primitive.get('provider'), primitive.get('type'))
     shell = re.match(r'#!.*\b((ba)?sh)\b', read(agent))
     pairs = primitive.findall('instance_attributes/nvpair')
-    env = {'OCF_RESKEY_' + pair.get('name', ''): pair.get('value', '') for pair in pairs}
+    env = {'OCF_RESKEY_' + pair.get('name', ''): pair.get('value', '') for pair in reversed(pairs)}
     env.update(PATH=os.environ['PATH'], OCF_ROOT='/usr/lib/ocf', OCF_RESOURCE_INSTANCE=resource)
     yield run([shell.group(1), '-x', agent, 'monitor'], env) if shell else ''
 
@@ -96,8 +96,9 @@ def find_monitored_pids():
     return set()
 
 
-configured = run(['cibadmin', '--query', '--xpath', "//primitive[@id='%s']" % resource])
-primitive = xml.fromstring(configured if configured.startswith('<') else '<primitive/>')
+# Unlike the CIB, crm_resource merges a primitive with its template. It prints a heading before the XML.
+configured = re.search(r'(?s)<primitive .*>', run(['crm_resource', '--resource', resource, '--query-xml']))
+primitive = xml.fromstring(configured.group(0) if configured else '<primitive/>')
 processes = list_processes()
 victims = set()
 # Many init scripts delegate to a systemd unit.

@@ -88,7 +88,7 @@ function parseProbeResult(
       return { is: 'runs', why: describeEnabledUnit(agent.unit, output) };
     return { is: 'unknown', why: state === '' ? stderr.trim() : `${agent.unit} is ${state}` };
   }
-  if (typeof agent === 'object' && agent.address) return parseAddressProbe(output, agent.parameters.get('nic'));
+  if (typeof agent === 'object' && agent.address) return parseAddressProbe(output, agent.parameters().get('nic'));
   if (code === ocfExitCodes.success || code === ocfExitCodes.degraded) return { is: 'runs' };
   if (code === ocfExitCodes.promoted || code === ocfExitCodes.promotedDegraded) return { is: 'promoted' };
   if (failedCodes.includes(code)) return { is: 'stopped' };

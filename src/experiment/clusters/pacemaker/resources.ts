@@ -1,43 +1,36 @@
-import {
-  getCibAttributes,
-  type ConfiguredPrimitive,
-  parseCibDurationMs,
-  findElementsByTag,
-  getElementId,
-  getPrimitiveAndTemplate,
-} from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
+import { findElementsByTag, getElementId } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import { getChildElements, findElement, type Element, parseXml } from '../../../formats/xml.ts';
 import { LabError } from '../../../model/errors.ts';
-import type { HostReader } from '../../../model/host.ts';
 import type { PrimitiveResource, TopLevelResource } from '../inspection.ts';
-import { buildResourceAgent, listPrimitiveOperations, listActionsUsingLabTimeout } from './agent-calls.ts';
+import { buildResourceAgent, isPromotedMonitor, listRunningMonitors } from './agent-calls.ts';
+import { listActionsOn, type PlannedAction, type PlannedActions, readPlannedActions } from './planned-actions.ts';
 import { type ConstraintPair, listConstraintPairs, listResourceSets, listSetMemberIds } from './constraint-pairs.ts';
-import { isCibFalse, listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { crmMonArgv } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
+import { stripCloneSuffix } from '../../../drivers/clusters/pacemaker/cluster/settings.ts';
+import { listConstrainedIds } from '../../../drivers/clusters/pacemaker/resource-file/links.ts';
+import type { Host } from '../../../model/host.ts';
 
-/** A cluster's configuration and its current status. */
+/** A cluster's configuration, its current status, and what the scheduler makes of them. */
 export interface CibWithStatus {
   readonly cib: Element;
   /** The output of `crm_mon -1 --output-as=xml`. */
   readonly state: Element;
-}
-
-export async function readCibWithStatus(node: HostReader): Promise<CibWithStatus> {
-  const [cib, state] = await Promise.all([node.read(['cibadmin', '--query']), node.read(crmMonArgv)]);
-  const failed = [cib, state].find(({ code }) => code !== 0);
-  if (failed) throw new LabError(`Pacemaker is not responding on ${node.name}: ${failed.stderr.trim()}`);
-  return parseCibWithStatus(cib.stdout, state.stdout);
+  readonly actions: PlannedActions;
 }
 
 /**
- * @param cib - the output of `cibadmin --query`
- * @param state - the output of `crm_mon -1 --output-as=xml`
- * @throws InvalidInputError
+ * @returns the cluster, and the text of its CIB
+ * @throws LabError if Pacemaker does not respond
  */
-export const parseCibWithStatus = (cib: string, state: string): CibWithStatus => ({
-  cib: parseXml(cib, 'cib', 'the CIB'),
-  state: parseXml(state, 'pacemaker-result', 'crm_mon'),
-});
+export async function readCibWithStatus(node: Host): Promise<CibWithStatus & { readonly text: string }> {
+  const [cib, status] = await Promise.all([node.read(['cibadmin', '--query']), node.read(crmMonArgv)]);
+  const failed = [cib, status].find(({ code }) => code !== 0);
+  if (failed) throw new LabError(`Pacemaker is not responding on ${node.name}: ${failed.stderr.trim()}`);
+  const state = parseXml(status.stdout, 'pacemaker-result', 'crm_mon');
+  const nodes = getChildElements(findElement(state, 'nodes'), 'node').map(({ attributes: { name = '' } }) => name);
+  const actions = await readPlannedActions(node, cib.stdout, nodes);
+  return { text: cib.stdout, cib: parseXml(cib.stdout, 'cib', 'the CIB'), state, actions };
+}
 
 export const listMemberNodeNames = ({ state }: CibWithStatus) =>
   getChildElements(findElement(state, 'nodes'), 'node')
@@ -63,89 +56,55 @@ export function listUserResources(cluster: CibWithStatus): readonly TopLevelReso
 
 /** Returns the crm_mon elements for these primitives. Clone instances are named db:0, db:1 and so on. */
 const listInstances = ({ state }: CibWithStatus, ids: readonly string[]) =>
-  findElementsByTag(state, 'resource').filter((instance) => ids.includes(getElementId(instance).replace(/:\d+$/, '')));
+  findElementsByTag(state, 'resource').filter((instance) => ids.includes(stripCloneSuffix(getElementId(instance))));
 
-/** Returns a clone's meta attributes, including the defaults that agents read, or undefined for other resources. */
-function getCloneMeta(cluster: CibWithStatus, top: Element): ReadonlyMap<string, string> | undefined {
-  if (top.name !== 'clone' && top.name !== 'master') return undefined;
-  const configured = getCibAttributes(cluster.cib, [top], 'meta_attributes');
-  const isOn = (name: string) => !isCibFalse(configured.get(name) ?? 'false');
-  const meta = new Map([
-    ['clone', '0'],
-    ['clone-max', String(listMemberNodeNames(cluster).length)],
-    ['clone-node-max', '1'],
-    ...configured,
-  ]);
-  for (const name of ['notify', 'globally-unique']) meta.set(name, String(isOn(name)));
-  if (top.name === 'clone' && !isOn('promotable')) return meta;
-  // Pacemaker called the role Master before 2.1, and still sets both names.
-  for (const limit of ['max', 'node-max']) {
-    const value = configured.get(`promoted-${limit}`) ?? configured.get(`master-${limit}`) ?? '1';
-    meta.set(`promoted-${limit}`, value).set(`master-${limit}`, value);
-  }
-  return meta;
+export const listActionsOf = ({ actions }: CibWithStatus, primitive: Element): readonly PlannedAction[] =>
+  actions.get(getElementId(primitive)) ?? [];
+
+function getPrimitiveKind(type = ''): PrimitiveResource['kind'] {
+  if (type === 'Filesystem') return 'filesystem';
+  return ['IPaddr', 'IPaddr2', 'IPv6addr'].includes(type) ? 'virtual-ip' : undefined;
 }
 
-/** Returns a primitive's meta attributes, including inherited ones. */
-export function getPrimitiveMetaAttributes(
-  { cib }: CibWithStatus,
-  top: Element,
-  primitive: Element,
-): ReadonlyMap<string, string> {
-  const owners = [
-    ...getPrimitiveAndTemplate({ cib, primitive }),
-    ...findElementsByTag(top, 'group'),
-    top,
-    findElement(cib, 'configuration', 'rsc_defaults'),
-  ];
-  return getCibAttributes(cib, owners, 'meta_attributes');
+/** Returns the migration-threshold in effect, which crm_mon shows for a resource that has ever been started. */
+function findThreshold({ state }: CibWithStatus, id: string): number | undefined {
+  const history = findElementsByTag(state, 'resource_history').find(
+    (item) => stripCloneSuffix(getElementId(item)) === id && 'migration-threshold' in item.attributes,
+  );
+  const threshold = Number(history?.attributes['migration-threshold']);
+  // Both 0 and INFINITY disable the threshold.
+  return threshold > 0 && threshold < 1_000_000 ? threshold : undefined;
 }
 
-/** @param isPromoted - selects the role; undefined includes all roles */
-function listMonitorIntervalsMs(configured: ConfiguredPrimitive, isPromoted?: boolean): readonly number[] {
-  return listPrimitiveOperations(configured, 'monitor').flatMap(({ attributes: { interval, role = '' } }) => {
-    const matchesRole = isPromoted === undefined || isPromoted === /^(Promoted|Master)$/.test(role);
-    return matchesRole && role !== 'Stopped' ? (parseCibDurationMs(interval) ?? []) : [];
-  });
-}
-
-function getPrimitiveKind(configured: ConfiguredPrimitive): PrimitiveResource['kind'] {
-  const types = getPrimitiveAndTemplate(configured).map((element) => element.attributes.type);
-  if (types.includes('Filesystem')) return 'filesystem';
-  return ['IPaddr', 'IPaddr2', 'IPv6addr'].some((type) => types.includes(type)) ? 'virtual-ip' : undefined;
+function buildPrimitive(cluster: CibWithStatus, primitive: Element, isPromotable: boolean): PrimitiveResource {
+  const id = getElementId(primitive);
+  const actions = listActionsOf(cluster, primitive);
+  const monitors = listRunningMonitors(actions).filter((monitor) => isPromotedMonitor(monitor) === isPromotable);
+  return {
+    id,
+    kind: getPrimitiveKind(actions[0]?.type),
+    agent: buildResourceAgent(actions, cluster.cib.attributes.crm_feature_set ?? ''),
+    monitorMs: monitors.length > 0 ? Math.min(...monitors.map(({ intervalMs }) => intervalMs)) : undefined,
+    defaultTimeoutActions: ['start', 'stop', 'promote', 'demote'].filter((name) =>
+      listActionsOn(actions, name).some(({ hasLabTimeout }) => hasLabTimeout),
+    ),
+    threshold: findThreshold(cluster, id),
+  };
 }
 
 function buildResource(cluster: CibWithStatus, top: Element): TopLevelResource {
-  const { cib } = cluster;
-  const clone = getCloneMeta(cluster, top);
-  const isPromotable = clone?.has('promoted-max') ?? false;
-  const members = findElementsByTag(top, 'primitive').map((primitive): ConfiguredPrimitive => ({
-    cib,
-    primitive,
-    clone,
-  }));
-  const primitives = members.map((configured) => {
-    const intervals = listMonitorIntervalsMs(configured, isPromotable);
-    const threshold = Number(getPrimitiveMetaAttributes(cluster, top, configured.primitive).get('migration-threshold'));
-    return {
-      id: getElementId(configured.primitive),
-      kind: getPrimitiveKind(configured),
-      agent: buildResourceAgent(configured),
-      monitorMs: intervals.length > 0 ? Math.min(...intervals) : undefined,
-      defaultTimeoutActions: listActionsUsingLabTimeout(configured),
-      // Both 0 and INFINITY disable the threshold.
-      threshold: threshold > 0 && threshold < 1_000_000 ? threshold : undefined,
-    };
-  });
-  const slowestMs = Math.min(
-    60_000,
-    Math.max(0, ...members.flatMap((configured) => listMonitorIntervalsMs(configured))),
-  );
+  const members = findElementsByTag(top, 'primitive');
+  const actions = members.flatMap((primitive) => listActionsOf(cluster, primitive));
+  // Pacemaker passes a clone's limits to its agents.
+  const limits = actions[0]?.meta;
+  const isPromotable = limits?.has('promoted_max') ?? false;
+  const primitives = members.map((primitive) => buildPrimitive(cluster, primitive, isPromotable));
+  const slowestMs = Math.min(60_000, Math.max(0, ...listRunningMonitors(actions).map(({ intervalMs }) => intervalMs)));
   return {
     id: getElementId(top),
     primitives,
     isPromotable,
-    isSingle: !clone || clone.get(isPromotable ? 'promoted-max' : 'clone-max') === '1',
+    isSingle: top.name === 'bundle' || (limits?.get(isPromotable ? 'promoted_max' : 'clone_max') ?? '1') === '1',
     state: isPromotable ? 'is promoted' : 'runs',
     units: primitives.flatMap(({ agent }) =>
       typeof agent === 'object' ? (agent.unit ?? agent.initScriptUnit ?? []) : [],
@@ -153,25 +112,21 @@ function buildResource(cluster: CibWithStatus, top: Element): TopLevelResource {
     partners: listColocatedIds(cluster, getElementId(top)),
     colocatedWith: listLinkedIds(cluster, top, 'rsc_colocation'),
     orderedWith: listLinkedIds(cluster, top, 'rsc_order'),
-    fencesOnFailure: [top, findElement(cib, 'configuration', 'op_defaults')].some(hasOnFailFence),
+    // A stop has on-fail=fence by default, and must not fail anyway.
+    fencesOnFailure: actions.some(
+      ({ name, meta }) => name !== 'stop' && meta.get('on_fail')?.toLowerCase() === 'fence',
+    ),
     banned: listBannedNodes(cluster, top),
     // An agent may not set a replica's promotion score until the next monitor.
     reactsWithinMs: 5000 + (isPromotable ? 5000 + slowestMs : 0),
-    skipReason:
-      top.name === 'bundle'
-        ? 'bundles are not supported'
-        : getSkipReason(listInstances(cluster, listNestedResourceIds(top))),
+    skipReason: getSkipReason(cluster, top, actions),
   };
 }
 
-/** Ignores stop operations, which have on-fail=fence by default and must not fail anyway. */
-const hasOnFailFence = (root: Element | undefined) =>
-  findElementsByTag(root, 'op').some(
-    ({ attributes }) => attributes['on-fail'] === 'fence' && attributes.name !== 'stop',
-  ) ||
-  findElementsByTag(root, 'nvpair').some(({ attributes: { name, value } }) => name === 'on-fail' && value === 'fence');
-
-function getSkipReason(instances: readonly Element[]): string | undefined {
+function getSkipReason(cluster: CibWithStatus, top: Element, actions: readonly PlannedAction[]): string | undefined {
+  if (top.name === 'bundle') return 'bundles are not supported';
+  if (actions.length === 0) return `${getElementId(top)} has no instances`;
+  const instances = listInstances(cluster, listNestedResourceIds(top));
   const disabled = instances.find(({ attributes }) => attributes.target_role?.toLowerCase() === 'stopped');
   return disabled && `${getElementId(disabled)} has target-role=Stopped`;
 }
@@ -186,14 +141,11 @@ export const listTopLevelResourceElements = ({ cib }: CibWithStatus): readonly E
 
 /** Returns the constraints of one kind, each with the IDs of the top-level resources that it refers to. */
 export function listConstraintsByKind(cluster: CibWithStatus, kind: string) {
-  const listReferencedIds = (constraint: Element) =>
-    listSelfAndDescendants(constraint).flatMap(({ name, attributes: { id, rsc, 'with-rsc': other, first, then } }) => [
-      ...[rsc, other, first, then],
-      name === 'resource_ref' ? id : undefined,
-    ]);
-  return getChildElements(findElement(cluster.cib, 'configuration', 'constraints'), kind).map((constraint) => {
+  const configuration = findElement(cluster.cib, 'configuration');
+  return getChildElements(findElement(configuration, 'constraints'), kind).map((constraint) => {
+    const ids = listConstrainedIds(configuration, constraint);
     const tops = listTopLevelResourceElements(cluster).filter((top) =>
-      listNestedResourceIds(top).some((id) => listReferencedIds(constraint).includes(id)),
+      listNestedResourceIds(top).some((id) => ids.includes(id)),
     );
     return { constraint, resources: tops.map(getElementId) };
   });
@@ -205,15 +157,19 @@ const isSeparating = ({ score, kind, 'rsc-role': role = '', 'with-rsc-role': oth
 
 /** Returns the top-level resources that constraints of one kind tie directly to `top`. */
 function listLinkedIds(cluster: CibWithStatus, top: Element, kind: string): readonly string[] {
-  const ties = listConstraintsByKind(cluster, kind).flatMap(({ constraint }): readonly (string | undefined)[][] => {
-    const [set, otherSet] = listResourceSets(cluster.cib, constraint);
-    // A lone set shows that its members belong together, even if `sequential=false` makes it ineffective.
-    if (set && !otherSet)
-      return isSeparating({ ...constraint.attributes, ...set.attributes }) ? [] : [listSetMemberIds(set)];
-    return listConstraintPairs(cluster.cib, constraint)
-      .filter((pair) => !isSeparating(pair))
-      .map((pair) => [pair.rsc, pair['with-rsc'], pair.first, pair.then]);
-  });
+  const ties = listConstraintsByKind(cluster, kind).flatMap(
+    ({ constraint }): readonly (readonly (string | undefined)[])[] => {
+      const [set, otherSet] = listResourceSets(cluster.cib, constraint);
+      // A lone set shows that its members belong together, even if `sequential=false` makes it ineffective.
+      if (set && !otherSet)
+        return isSeparating({ ...constraint.attributes, ...set.attributes })
+          ? []
+          : [listSetMemberIds(cluster.cib, set)];
+      return listConstraintPairs(cluster.cib, constraint)
+        .filter((pair) => !isSeparating(pair))
+        .map((pair) => [pair.rsc, pair['with-rsc'], pair.first, pair.then]);
+    },
+  );
   const listTiesOf = (resource: Element) =>
     ties.filter((ids) => listNestedResourceIds(resource).some((id) => ids.includes(id)));
   const ownTies = listTiesOf(top);

@@ -1,16 +1,10 @@
 import type { Lab } from '../../../config/lab.ts';
-import {
-  getCibAttributes,
-  findElementsByTag,
-  getElementId,
-  parseCibScore,
-} from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
+import { findElementsByTag, getElementId, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import { getChildElements, findElement, type Element } from '../../../formats/xml.ts';
 import { LabError } from '../../../model/errors.ts';
-import type { HostReader } from '../../../model/host.ts';
+import type { Host } from '../../../model/host.ts';
 import { formatElapsed, joinWithAnd } from '../../../util/text.ts';
 import type { TopLevelResource, ConfigRisk } from '../inspection.ts';
-import { listPrimitiveOperations } from './agent-calls.ts';
 import { isCibFalse, isCibTrue } from '../../../drivers/clusters/pacemaker/cib.ts';
 import {
   describeIgnoredProperties,
@@ -25,19 +19,22 @@ import {
   type CibWithStatus,
   listConstraintsByKind,
   listMemberNodeNames,
-  getPrimitiveMetaAttributes,
   readCibWithStatus,
   listUserResources,
   listTopLevelResourceElements,
+  listActionsOf,
 } from './resources.ts';
+import { listRunningMonitors } from './agent-calls.ts';
+import { listActionsOn } from './planned-actions.ts';
+import { type ClusterWithMeta, type MetaName, readResourceMeta } from './resource-meta.ts';
 
 /*
  * Finds risky settings that neither the scenarios nor the scheduler expose, because they only matter in rare or
  * double failures. All are based on Pacemaker Explained. No such list is complete, so no all-clear is reported.
  */
 
-type RiskySetting = readonly [
-  name: string,
+type RiskySetting<Name = string> = readonly [
+  name: Name,
   isRisky: (value: string) => boolean,
   effect: string,
   explains?: ConfigRisk['explains'],
@@ -61,7 +58,7 @@ const riskyProperties: readonly RiskySetting[] = [
   ['shutdown-lock', isCibTrue, 'resources do not fail over when their node shuts down'],
 ];
 
-const riskyMetaAttributes: readonly RiskySetting[] = [
+const riskyMetaAttributes: readonly RiskySetting<MetaName>[] = [
   [
     'requires',
     oneOf('nothing', 'quorum'),
@@ -73,13 +70,17 @@ const riskyMetaAttributes: readonly RiskySetting[] = [
   ['maintenance', isTrue, 'the cluster neither monitors nor moves it'],
 ];
 
-const findRiskySettings = (table: readonly RiskySetting[], values: ReadonlyMap<string, string>) =>
+const findRiskySettings = <Name>(
+  table: readonly RiskySetting<Name>[],
+  values: { get(name: Name): string | undefined },
+) =>
   table.flatMap(([name, isRisky, effect, explains]) => {
     const value = values.get(name);
     return value !== undefined && isRisky(value) ? { name, value, effect, explains } : [];
   });
 
 const slowMonitorMs = 120_000;
+const shortTimeoutMs = 5000;
 /** The default in corosync 3.1 (corosync.conf(5)). */
 const defaultTokenMs = 3000;
 
@@ -153,21 +154,16 @@ function findClusterRisks(
 }
 
 function findPrimitiveRisks(
-  cluster: CibWithStatus,
-  top: Element,
+  cluster: ClusterWithMeta,
   primitive: Element,
   resource: TopLevelResource,
 ): readonly PossibleRisk[] {
-  const { cib } = cluster;
   const id = getElementId(primitive);
   const { monitorMs } = resource.primitives.find((member) => member.id === id) ?? {};
-  const meta = getPrimitiveMetaAttributes(cluster, top, primitive);
-  const onFail = (name: string) => {
-    const [operation] = listPrimitiveOperations({ cib, primitive }, name);
-    const owners = [operation, findElement(cib, 'configuration', 'op_defaults')];
-    return operation?.attributes['on-fail'] ?? getCibAttributes(cib, owners, 'meta_attributes').get('on-fail') ?? '';
-  };
-  const timeout = listPrimitiveOperations({ cib, primitive }, 'monitor')[0]?.attributes.timeout ?? '';
+  const meta = { get: (name: MetaName) => cluster.getMeta(id, name) };
+  const actions = listActionsOf(cluster, primitive);
+  const onFail = (name: string) => listActionsOn(actions, name)[0]?.meta.get('on_fail')?.toLowerCase() ?? '';
+  const timeoutMs = Math.min(...listRunningMonitors(actions).map((action) => action.timeoutMs));
   const monitor = resource.isPromotable ? 'monitor operation for the Promoted role' : 'monitor operation';
   const networkRisk = describeNetworkMonitorRisk(cluster, primitive);
   const risks: readonly PossibleRisk[] = [
@@ -181,7 +177,8 @@ function findPrimitiveRisks(
         `${id} has a monitor interval of ${formatElapsed(monitorMs ?? 0)}, ` +
         'so a failure may go undetected for that long',
     },
-    /^[1-4]s?$/.test(timeout) && `${id} has a monitor timeout of ${timeout}, so high load may cause spurious failures`,
+    timeoutMs < shortTimeoutMs &&
+      `${id} has a monitor timeout of ${timeoutMs / 1000}s, so high load may cause spurious failures`,
     onFail('stop') === 'ignore' && {
       explains: 'split-brain',
       message:
@@ -203,19 +200,11 @@ function findPrimitiveRisks(
 }
 
 /** Returns a single finding for all primitives, because they usually inherit their threshold. */
-function findThresholdRisks(cluster: CibWithStatus, resources: readonly TopLevelResource[]): readonly ConfigRisk[] {
-  const withThreshold = resources.flatMap(({ primitives }) =>
-    primitives.flatMap((primitive) => (primitive.threshold ? primitive.id : [])),
-  );
-  const ids = listTopLevelResourceElements(cluster).flatMap((top) =>
-    findElementsByTag(top, 'primitive')
-      .filter(
-        (primitive) =>
-          withThreshold.includes(getElementId(primitive)) &&
-          !getPrimitiveMetaAttributes(cluster, top, primitive).has('failure-timeout'),
-      )
-      .map(getElementId),
-  );
+function findThresholdRisks(cluster: ClusterWithMeta, resources: readonly TopLevelResource[]): readonly ConfigRisk[] {
+  const ids = resources
+    .flatMap(({ primitives }) => primitives)
+    .filter(({ id, threshold }) => threshold && cluster.getMeta(id, 'failure-timeout') === undefined)
+    .map(({ id }) => id);
   const consequence =
     'a resource that reaches the threshold on a node cannot return there until its fail count is cleared';
   return ids.length === 0
@@ -225,12 +214,11 @@ function findThresholdRisks(cluster: CibWithStatus, resources: readonly TopLevel
 
 /** Finds location constraints that move a healthy resource or were left behind by a move or ban command. */
 function findLocationRisks(
-  cluster: CibWithStatus,
-  top: Element,
-  { id, isSingle, isPromotable }: TopLevelResource,
+  cluster: ClusterWithMeta,
+  { id, primitives, isSingle, isPromotable }: TopLevelResource,
 ): readonly string[] {
-  const stickiness = findElementsByTag(top, 'primitive').reduce(
-    (sum, item) => sum + parseCibScore(getPrimitiveMetaAttributes(cluster, top, item).get('resource-stickiness')),
+  const stickiness = primitives.reduce(
+    (sum, item) => sum + parseCibScore(cluster.getMeta(item.id, 'resource-stickiness')),
     0,
   );
   const locations = listConstraintsByKind(cluster, 'rsc_location').flatMap((item) =>
@@ -260,7 +248,7 @@ function findLocationRisks(
 }
 
 /** Finds the risks in the cluster properties, resources and constraints. */
-export function findConfigRisks(cluster: CibWithStatus, lab: Pick<Lab, 'cluster'>): readonly ConfigRisk[] {
+export function findConfigRisks(cluster: ClusterWithMeta, lab: Pick<Lab, 'cluster'>): readonly ConfigRisk[] {
   const resources = listUserResources(cluster);
   const resourceRisks = resources.flatMap((resource) => {
     const tops = listTopLevelResourceElements(cluster).filter(
@@ -268,10 +256,8 @@ export function findConfigRisks(cluster: CibWithStatus, lab: Pick<Lab, 'cluster'
     );
     const risks = tops.flatMap((top) => [
       ...(resource.skipReason === undefined ? [] : [`${resource.skipReason}, so it will not run on any node`]),
-      ...findElementsByTag(top, 'primitive').flatMap((primitive) =>
-        findPrimitiveRisks(cluster, top, primitive, resource),
-      ),
-      ...findLocationRisks(cluster, top, resource),
+      ...findElementsByTag(top, 'primitive').flatMap((primitive) => findPrimitiveRisks(cluster, primitive, resource)),
+      ...findLocationRisks(cluster, resource),
     ]);
     return collectRisks(risks, resource.id);
   });
@@ -313,10 +299,7 @@ export function findQuorumRisks(cluster: CibWithStatus, votes: string): readonly
 }
 
 /** Implements `ClusterInspector.readPacemakerRisks`: checks quorum, the configuration and externally started units. */
-export async function readPacemakerRisks(
-  nodes: readonly [HostReader, ...HostReader[]],
-  lab: Lab,
-): Promise<readonly ConfigRisk[]> {
+export async function readPacemakerRisks(nodes: readonly [Host, ...Host[]], lab: Lab): Promise<readonly ConfigRisk[]> {
   const [cluster, votes] = await Promise.all([
     readCibWithStatus(nodes[0]),
     nodes[0].read(['corosync-quorumtool', '-s']),
@@ -324,6 +307,9 @@ export async function readPacemakerRisks(
   // Check the output, because the exit code for a quorate cluster varies between corosync versions.
   if (!votes.stdout.includes('Total votes'))
     throw new LabError(`cannot read the vote count from corosync: ${votes.stderr.trim()}`);
-  const unitRisks = await readExternalStartRisks(nodes, listUserResources(cluster));
-  return [...findQuorumRisks(cluster, votes.stdout), ...findConfigRisks(cluster, lab), ...unitRisks];
+  const [getMeta, unitRisks] = await Promise.all([
+    readResourceMeta(nodes[0], cluster.text),
+    readExternalStartRisks(nodes, listUserResources(cluster)),
+  ]);
+  return [...findQuorumRisks(cluster, votes.stdout), ...findConfigRisks({ ...cluster, getMeta }, lab), ...unitRisks];
 }

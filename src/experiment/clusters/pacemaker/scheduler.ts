@@ -4,7 +4,7 @@ import type { Host } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import { readCib, listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
-import { type PacemakerState, parseCrmMon } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
+import { type PacemakerState, parseSimulatedState } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { listGuestsWhereActive } from '../instances.ts';
 import simulateScript from './simulate.sh';
 import { runToExit, assertSucceeded } from '../../../util/run-or-throw.ts';
@@ -149,14 +149,10 @@ export async function findMinimalCauses<T>(all: readonly T[], works: (without: r
 export async function runCrmSimulate(node: Host, cib: string, failure: readonly string[]): Promise<PacemakerState> {
   const options = { input: cib, timeoutMs: 120_000, leavesNoProcess: true };
   const result = await runToExit(node, sh(simulateScript, ...failure), options);
-  // crm_simulate also exits with 1 if the transition cannot complete, as when an action has to wait for an unmanaged
-  // resource. It still prints the state in which the cluster would be stuck.
-  const [, revised] = /<revised_cluster_status>([^]*)<\/revised_cluster_status>/.exec(result.stdout) ?? [];
-  if (revised === undefined) {
-    assertSucceeded(node.name, result);
-    throw new LabError(`crm_simulate on ${node.name} printed no result`);
-  }
-  return parseCrmMon(`<pacemaker-result>${revised}</pacemaker-result>`);
+  const state = parseSimulatedState(result.stdout);
+  if (state) return state;
+  assertSucceeded(node.name, result);
+  throw new LabError(`crm_simulate on ${node.name} printed no result`);
 }
 
 interface SchedulerQuery {

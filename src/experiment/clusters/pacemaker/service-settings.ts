@@ -2,30 +2,9 @@ import { findElementsByTag, getElementId, resolveIdRef } from '../../../drivers/
 import { listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { parseFenceDevice } from '../../../drivers/clusters/pacemaker/fencing/user-devices.ts';
 import { type Element, findElement, getChildElements, parseXml } from '../../../formats/xml.ts';
-import { followResourceLinks, listConstraintPairs, listResourceSets, listSetMemberIds } from './constraint-pairs.ts';
+import { followResourceLinks, listConstraintPairs } from './constraint-pairs.ts';
 import { listRemovableSettings, type RemovableCibSetting } from './scheduler.ts';
-
-/** Evaluates an rsc-pattern, which a leading `!` inverts. */
-function matchesPattern(pattern: string, id: string): boolean {
-  try {
-    return new RegExp(pattern.replace(/^!/, '')).test(id) !== pattern.startsWith('!');
-  } catch {
-    // Not every POSIX regular expression is valid in JavaScript.
-    return false;
-  }
-}
-
-/** Lists the IDs that a constraint refers to, including those behind its sets, tags and pattern. */
-function listConstrainedIds(root: Element, constraint: Element): readonly string[] {
-  const { rsc, 'with-rsc': other, first, then, 'rsc-pattern': pattern } = constraint.attributes;
-  const topIds = getChildElements(findElement(root, 'configuration', 'resources')).map(getElementId);
-  if (pattern !== undefined) return topIds.filter((id) => matchesPattern(pattern, id));
-  const named = [rsc, other, first, then, ...listResourceSets(root, constraint).flatMap(listSetMemberIds)];
-  const tags = getChildElements(findElement(root, 'configuration', 'tags')).filter((tag) =>
-    named.includes(getElementId(tag)),
-  );
-  return [...named.filter((id) => id !== undefined), ...tags.flatMap((tag) => getChildElements(tag).map(getElementId))];
-}
+import { listConstrainedIds } from '../../../drivers/clusters/pacemaker/resource-file/links.ts';
 
 /** Lists the elements that define some resources and those they are ordered after, including shared definitions. */
 function listDefiningElements(root: Element, ids: readonly string[]): readonly Element[] {
@@ -70,7 +49,7 @@ export function listServiceSettings(cib: string, resourceIds: readonly string[])
       return ['crm_config', 'nodes', 'rsc_defaults', 'op_defaults'].some((name) =>
         contains(findElement(configuration, name), at),
       );
-    const ids = listConstrainedIds(root, at);
+    const ids = listConstrainedIds(configuration, at);
     const isConstrained = (item: Element) => ids.includes(getElementId(item));
     return own.some(isConstrained) && !fencing.some(isConstrained);
   });

@@ -31,7 +31,7 @@ export function identifyServer(
 ): Pick<FailingServer, 'units' | 'programs' | 'keywords' | 'paths'> {
   const primitives = resources.flatMap((resource) => resource.primitives).filter(({ kind }) => !kind);
   const agents = primitives.flatMap(({ agent }) => (typeof agent === 'object' ? agent : []));
-  const words = agents.flatMap(({ parameters }) => [...parameters.values()]).flatMap((value) => value.split(/\s/));
+  const words = agents.flatMap(({ parameters }) => [...parameters().values()]).flatMap((value) => value.split(/\s/));
   const paths = words.filter((word) => /^\/(?!dev|proc|sys|run)./.test(word));
   const units = resources.flatMap((resource) => resource.units);
   const programs = endpoints.flatMap((endpoint) =>

@@ -45,7 +45,7 @@ export async function readLocalDataEvidence(
   const mountPoints = resources
     .flatMap(({ primitives }) => primitives)
     .flatMap(({ kind, agent }) =>
-      kind === 'filesystem' && typeof agent === 'object' ? (agent.parameters.get('directory') ?? []) : [],
+      kind === 'filesystem' && typeof agent === 'object' ? (agent.parameters().get('directory') ?? []) : [],
     );
   return busiest ? [{ type: 'local-data', node: node.name, directory: busiest[0], mountPoints }] : [];
 }

@@ -21,6 +21,8 @@ interface Cluster {
   readonly failCounts?: string;
   readonly resources?: string;
   readonly constraints?: string;
+  /** What the scheduler says is stopped on purpose (held-back.integration.test.ts). */
+  readonly heldBack?: readonly string[];
   /** The text of `cluster.resources`. */
   readonly file?: string;
 }
@@ -31,6 +33,7 @@ function judge({
   failCounts = '',
   resources = primitive('web'),
   constraints = '',
+  heldBack = [],
   file = '',
 }: Cluster) {
   const state = parseCrmMon(
@@ -45,14 +48,13 @@ function judge({
     node: 'a',
     state,
     configuration,
+    heldBack,
     isInResourceFile: (text) => file.includes(text),
   });
   return problems.map(({ severity, name }) => `${severity} ${name}`);
 }
 
 const disabledDb = primitive('db', meta('target-role', 'Stopped'));
-const pingRule =
-  '<rsc_location id="net" rsc="web"><rule id="net-rule"><expression attribute="pingd"/></rule></rsc_location>';
 
 test.for<[string, Cluster, string[]]>([
   ['runs', { status: started('web') }, []],
@@ -67,19 +69,10 @@ test.for<[string, Cluster, string[]]>([
     { status: started('web'), failCounts: failCount('b') },
     ['error resource-failed'],
   ],
-  ['is disabled', { status: stopped('db'), resources: disabledDb }, ['warning resource-disabled']],
-  [
-    'follows a disabled resource',
-    {
-      status: stopped('db') + stopped('web'),
-      resources: disabledDb + primitive('web'),
-      constraints: '<rsc_order id="order" first="db" then="web"/>',
-    },
-    ['warning resource-disabled', 'warning resource-disabled'],
-  ],
+  ['is disabled', { status: stopped('db'), resources: disabledDb, heldBack: ['db'] }, ['warning resource-disabled']],
   [
     'is stopped beside an unrelated disabled one',
-    { status: stopped('db') + stopped('web'), resources: disabledDb + primitive('web') },
+    { status: stopped('db') + stopped('web'), resources: disabledDb + primitive('web'), heldBack: ['db'] },
     ['warning resource-disabled', 'pending resource-stopped'],
   ],
   [
@@ -92,32 +85,9 @@ test.for<[string, Cluster, string[]]>([
     ['error resource-failed'],
   ],
   [
-    'is banned from every node by its configuration',
-    { status: stopped('web'), sections: `<bans>${ban('not-a', 'a')}${ban('not-b', 'b')}</bans>` },
-    ['warning resource-disabled'],
-  ],
-  [
-    'is banned from every node by a connectivity rule',
-    {
-      status: stopped('web'),
-      sections: `<bans>${ban('net-rule', 'a')}${ban('net', 'b')}</bans>`,
-      constraints: pingRule,
-    },
-    ['pending resource-stopped'],
-  ],
-  [
     'is stopped by a leftover ban',
     { status: stopped('web'), sections: `<bans>${ban('not-a', 'a')}${ban('cli-ban-web-on-b', 'b')}</bans>` },
     ['error resource-banned'],
-  ],
-  [
-    'is stopped by such a ban in the user’s file',
-    {
-      status: stopped('web'),
-      sections: `<bans>${ban('not-a', 'a')}${ban('cli-ban-web-on-b', 'b')}</bans>`,
-      file: 'cli-ban-web-on-b',
-    },
-    ['warning resource-disabled'],
   ],
   [
     'was moved with a ban',

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { listStartOrderEdits, listPlacementEdits } from '../../../../src/experiment/clusters/pacemaker/edits.ts';
-import { parseCibWithStatus, listUserResources } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
+import { listUserResources } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
+import { describeLiterally } from '../literal-cluster.ts';
 import { parseXml } from '../../../../src/formats/xml.ts';
 
 const cib = `<cib><configuration><resources>
@@ -15,7 +16,7 @@ const cib = `<cib><configuration><resources>
   <instance_attributes><nvpair name="standby" value="on"/></instance_attributes>
 </node_state></status>
 </cib>`;
-const resources = listUserResources(parseCibWithStatus(cib, '<pacemaker-result/>'));
+const resources = listUserResources(describeLiterally(cib));
 const placementEdits = listPlacementEdits(
   cib,
   resources,
@@ -63,7 +64,7 @@ function listEditsForWeb(constraints: string, web = '<primitive id="web"/>', sec
       <master id="db"><primitive id="sql"/></master></resources>
     <constraints>${constraints}</constraints><tags><tag id="tag"><obj_ref id="web"/></tag></tags>${sections}
   </configuration></cib>`;
-  const all = listUserResources(parseCibWithStatus(xml, '<pacemaker-result/>'));
+  const all = listUserResources(describeLiterally(xml));
   return listPlacementEdits(xml, all, [], ['web']).map(({ message }) => message);
 }
 

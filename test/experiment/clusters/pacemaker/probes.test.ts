@@ -4,15 +4,11 @@ import {
   mergePacemakerReadings,
   readPacemakerGuestState,
 } from '../../../../src/experiment/clusters/pacemaker/probes.ts';
-import { parseCibWithStatus, listUserResources } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
+import { listUserResources } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
+import { describeLiterally } from '../literal-cluster.ts';
 
 const parseResources = (xml: string) =>
-  listUserResources(
-    parseCibWithStatus(
-      `<cib><configuration><resources>${xml}</resources></configuration></cib>`,
-      '<pacemaker-result/>',
-    ),
-  );
+  listUserResources(describeLiterally(`<cib><configuration><resources>${xml}</resources></configuration></cib>`));
 const primitive = (id: string) => `<primitive id="${id}" class="ocf" provider="p" type="${id}"/>`;
 const group = parseResources(`<group id="web">${primitive('one')}${primitive('two')}</group>`);
 

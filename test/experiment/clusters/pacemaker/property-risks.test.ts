@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Lab } from '../../../../src/config/lab.ts';
-import { parseCibWithStatus } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
 import { findConfigRisks, findQuorumRisks } from '../../../../src/experiment/clusters/pacemaker/risks.ts';
+import { describeLiterally } from '../literal-cluster.ts';
 
 /**
  * Builds a three-node cluster without resources.
@@ -11,7 +11,7 @@ import { findConfigRisks, findQuorumRisks } from '../../../../src/experiment/clu
 function buildCluster(properties: string, options = '') {
   const pairs = properties.replace(/(\S+)=(\S+)/g, '<nvpair name="$1" value="$2"/>');
   const nodes = '<nodes><node name="a"/><node name="b"/><node name="c"/></nodes>';
-  return parseCibWithStatus(
+  return describeLiterally(
     `<cib><configuration><crm_config><cluster_property_set>${pairs}</cluster_property_set></crm_config>
       </configuration></cib>`,
     `<pacemaker-result><summary><cluster_options ${options}/></summary>${nodes}</pacemaker-result>`,

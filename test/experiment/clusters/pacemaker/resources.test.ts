@@ -42,11 +42,6 @@ test.for<[string, string | undefined]>([
   ['IPv6addr', 'virtual-ip'],
   ['Filesystem', 'filesystem'],
   ['nginx', undefined],
-])('the kind of %s is %s, also through a template', ([type, kind]) => {
-  const template = `<template id="t" class="ocf" provider="heartbeat" type="${type}"/><primitive id="y" template="t"/>`;
-
-  expect(parseCibResources(primitiveXml('x', type) + template).flatMap(({ primitives }) => primitives)).toMatchObject([
-    { kind },
-    { kind },
-  ]);
+])('the kind of %s is %s', ([type, kind]) => {
+  expect(parseCibResources(primitiveXml('x', type))[0]?.primitives).toMatchObject([{ kind }]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Lab } from '../../../../src/config/lab.ts';
-import { parseCibWithStatus } from '../../../../src/experiment/clusters/pacemaker/resources.ts';
+import { describeLiterally } from '../literal-cluster.ts';
 import { findConfigRisks, findQuorumRisks } from '../../../../src/experiment/clusters/pacemaker/risks.ts';
 
 const renderNvpairs = (kind: string, text: string) =>
@@ -28,7 +28,7 @@ function findRisks({
 }: Configuration) {
   const sections = `<crm_config>${renderNvpairs('cluster_property_set', properties)}</crm_config>
     <resources>${resources}</resources>`;
-  const cluster = parseCibWithStatus(
+  const cluster = describeLiterally(
     `<cib><configuration>${sections}<constraints>${constraints}</constraints></configuration></cib>`,
     '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>',
   );
@@ -53,7 +53,6 @@ const preference = '<rsc_location id="l" rsc="web" node="a" score="50"/>';
 test.each<Configuration>([
   {},
   { properties: 'pcmk_delay_base=a:0s;b:10s' },
-  { resources: primitive('web', 'migration-threshold=2 failure-timeout=10min') },
   { resources: primitive('web', 'resource-stickiness=100'), constraints: preference },
   { resources: ipAndWeb, constraints: colocation('web') + orderAfter('web') },
   clones('interleave=true'),
@@ -79,10 +78,9 @@ test.each<[string, Configuration]>([
   ['web has multiple-active=block', { resources: primitive('web', 'multiple-active=block') }],
   ['web has no monitor', { resources: primitive('web', '', '') }],
   ['sql has no monitor operation for the Promoted role', { resources: promotable(monitor) }],
-  ['interval of 1 h 30 min', { resources: primitive('web', '', '<op name="monitor" interval="PT1H30M"/>') }],
-  ['may go undetected', { resources: primitive('web', '', '<op name="monitor" interval="24h"/>') }],
+  ['interval of 1 h 30 min', { resources: primitive('web', '', '<op name="monitor" interval="5400s"/>') }],
+  ['may go undetected', { resources: primitive('web', '', '<op name="monitor" interval="86400s"/>') }],
   ['after a failed stop', { resources: primitive('web', '', `${monitor}<op name="stop" on-fail="ignore"/>`) }],
-  ['without failure-timeout', { resources: primitive('web', 'migration-threshold=2') }],
   [
     'is not symmetrical',
     { resources: ipAndWeb, constraints: colocation('web') + orderAfter('web', 'symmetrical="false"') },
@@ -130,7 +128,7 @@ test.for([
 ])('$nodes nodes need $needed of $total votes, with the policy $policy: $message', (testCase) => {
   const propertySet = renderNvpairs('cluster_property_set', `no-quorum-policy=${testCase.policy}`);
   const properties = `<crm_config>${propertySet}</crm_config>`;
-  const cluster = parseCibWithStatus(`<cib><configuration>${properties}</configuration></cib>`, '<pacemaker-result/>');
+  const cluster = describeLiterally(`<cib><configuration>${properties}</configuration></cib>`, '<pacemaker-result/>');
   const lines = {
     Nodes: testCase.nodes,
     'Expected votes': testCase.total,
@@ -209,7 +207,7 @@ test.each<[string | undefined, Configuration]>([
   ['split-brain', { resources: primitive('web', '', `${monitor}<op name="stop" on-fail="ignore"/>`) }],
   ['not-moved', { resources: ping }],
   ['undetected', { resources: primitive('web', '', '') }],
-  ['undetected', { resources: primitive('web', '', '<op name="monitor" interval="1h"/>') }],
+  ['undetected', { resources: primitive('web', '', '<op name="monitor" interval="3600s"/>') }],
   [undefined, { token: 1000 }],
 ])('a risk explains the violation %s: %#', (violation, configuration) => {
   expect(findRisks(configuration).map(({ explains }) => explains)).toEqual([violation]);

@@ -5,6 +5,10 @@ import { listPropertyNames } from './property-names.ts';
 
 /** What a cluster's configuration allows, as interpreted by Pacemaker. */
 export interface PacemakerSettings extends Required<Pick<ClusterView, 'fenceDevices' | 'switchedOff'>> {
+  /** Each primitive's agent, such as `systemd:nginx`. */
+  readonly agents: ReadonlyMap<string, string>;
+  /** Each primitive's effective target-role, if it has one. */
+  readonly targetRoles: ReadonlyMap<string, string>;
   /** Resources whose target-role is Stopped. */
   readonly disabled: readonly string[];
   /** Each node that a constraint bans a resource from, with the constraint's ID. */
@@ -57,7 +61,15 @@ export function parsePacemakerSettings(root: Element): PacemakerSettings {
     if (maintenance === 'true' && options['maintenance-mode'] !== 'true')
       switchedOff.push({ name: 'maintenance', node: name, message, undo });
   }
+  const mapAttribute = (name: string) =>
+    new Map(
+      resources.flatMap(({ attributes }) =>
+        attributes[name] === undefined ? [] : [[stripCloneSuffix(attributes.id), attributes[name]] as const],
+      ),
+    );
   return {
+    agents: mapAttribute('resource_agent'),
+    targetRoles: mapAttribute('target_role'),
     fenceDevices: listUniqueResourceIds(
       resources.filter(({ attributes }) => attributes.resource_agent?.startsWith('stonith:')),
     ),

@@ -15,8 +15,9 @@ import { toFencingGapCause } from '../fencing/checks.ts';
 import { createFencingContext } from '../fencing/steps.ts';
 import { readFailedHealthChecks } from './health.ts';
 import { isMentionedInResourceFile } from '../resource-file/scan.ts';
+import { readHeldBackResources } from './held-back.ts';
 import { addScheduledSuccessors, listReplicaProblems } from './replicas.ts';
-import { listResourceProblems } from './resource-problems.ts';
+import { isLeftoverBan, listResourceProblems } from './resource-problems.ts';
 
 /** The doctor's names for the settings that disable fencing. */
 const fencingSwitches: Readonly<Record<string, string>> = {
@@ -102,12 +103,14 @@ export async function readPacemakerProblems(
   ]);
   if (!state) return [createMissingNodeProblem(`Pacemaker is not responding on ${node}`)];
   const isInResourceFile = (text: string) => isMentionedInResourceFile(lab, text);
+  const heldBack = await readHeldBackResources(readers.host, state, cib, (id) => isLeftoverBan(id, isInResourceFile));
+  const configuration = parseCibConfiguration(cib);
   const canRejoin = Boolean(lab.cluster.rejoin?.length);
   return [
     ...listSettingWarnings(state, node),
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
-    ...listResourceProblems({ node, state, configuration: parseCibConfiguration(cib), isInResourceFile, canRejoin }),
+    ...listResourceProblems({ node, state, configuration, heldBack, isInResourceFile, canRejoin }),
     ...listReplicaProblems(await addScheduledSuccessors(readers.host, state), node),
     ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),

@@ -5,8 +5,8 @@ import { joinWithAnd } from '../../../../util/text.ts';
 import type { ClusterError, ClusterProblem } from '../../problems.ts';
 import { listNodesRunningResource } from '../../resource-locations.ts';
 import { describeBarredPlacement } from '../../view.ts';
-import { findElementsByTag, getCibAttributes, getElementId } from '../cib-attributes.ts';
-import { isCibFalse, listSelfAndDescendants } from '../cib.ts';
+import { getCibAttributes, getElementId } from '../cib-attributes.ts';
+import { isCibFalse } from '../cib.ts';
 import { listFailuresOf, type PacemakerState } from '../crm-mon.ts';
 import { listLineage, listLinkedPrimitives, listRelatedConstraints } from '../resource-file/links.ts';
 
@@ -18,6 +18,8 @@ export interface ResourceReading {
   readonly state: PacemakerState;
   /** The CIB's `<configuration>`. */
   readonly configuration: Element;
+  /** The inactive primitives that are inactive on purpose (held-back.ts). */
+  readonly heldBack: readonly string[];
   /** Whether `cluster.resources` contains a setting or ID. */
   readonly isInResourceFile: (text: string) => boolean;
   /** Whether lab.yaml defines `cluster.rejoin`. */
@@ -66,8 +68,7 @@ export function listResourceProblems(reading: ResourceReading): readonly Cluster
     const linked = listLinkedPrimitives(configuration, id);
     const causes = linked.flatMap((other) => problems.get(other) ?? []).filter(({ name }) => name !== problem.name);
     const isExplained = linked.some((other) => state.broken.includes(other));
-    if (isExplained || causes.some(({ severity }) => severity !== 'warning')) return [];
-    return [causes.length > 0 ? createDisabledWarning(reading, id, 'is stopped') : problem];
+    return isExplained || causes.some(({ severity }) => severity !== 'warning') ? [] : [problem];
   }
   // The members of a group share their bans and settings.
   const distinct = new Map([...ids.flatMap(judge), ...listBanWarnings(reading)].map((item) => [item.message, item]));
@@ -113,9 +114,12 @@ function findUnmanagedProblem(reading: ResourceReading, id: string): ClusterProb
   return { ...problem, severity: 'error', fix };
 }
 
-/** Lists the bans that `crm_resource --ban` or `--move` has left behind. */
+/** Whether a constraint is a ban that `crm_resource --ban` or `--move` has left behind. */
+export const isLeftoverBan = (id: string, isInResourceFile: (text: string) => boolean): boolean =>
+  id.startsWith('cli-ban-') && !isInResourceFile(id);
+
 const listLeftoverBans = ({ state, isInResourceFile }: ResourceReading) =>
-  state.bans.filter(({ id }) => id.startsWith('cli-ban-') && !isInResourceFile(id));
+  state.bans.filter(({ id }) => isLeftoverBan(id, isInResourceFile));
 
 const createClearFix = (resource: string, node: string): Fix =>
   createCommandFix('remove the ban', node, ['crm_resource', '--clear', '--resource', resource]);
@@ -139,7 +143,7 @@ function findPlacementProblem(reading: ResourceReading, id: string): ClusterProb
   const isRunning = listNodesRunningResource(state, id).length > 0;
   const lacksPrimary = state.promotable.includes(id) && listNodesRunningResource(state, id, true).length === 0;
   if (isRunning && !lacksPrimary) return undefined;
-  if (isHeldBackOnPurpose(reading, id))
+  if (reading.heldBack.includes(id))
     return createDisabledWarning(reading, id, isRunning ? 'is not promoted' : 'is stopped');
 
   const common = { area: 'resources', severity: 'error' } as const;
@@ -157,7 +161,7 @@ function findPlacementProblem(reading: ResourceReading, id: string): ClusterProb
     name: isRunning ? 'resource-not-promoted' : 'resource-stopped',
     // A resource may be waiting for a node attribute, which agents such as ocf:pacemaker:ping set after a delay.
     severity: isRunning && !state.awaitingPromotion.includes(id) ? 'error' : 'pending',
-    message: `${id} is not ${role} on any guest${describeRelatedConfig(configuration, id)}`,
+    message: `${id} is not ${role} on any guest${describeRelatedConfig(reading, id)}`,
     fix: {
       message: 'see how the scheduler rates each node',
       command: 'crm_simulate --live-check --show-scores',
@@ -166,57 +170,20 @@ function findPlacementProblem(reading: ResourceReading, id: string): ClusterProb
   };
 }
 
-/** Lists the meta attributes that keep a resource from starting or from being promoted. */
-const listHoldingSettings = (configuration: Element, id: string) =>
-  [...listLineage(configuration, id), ...getChildElements(configuration, 'rsc_defaults')].flatMap((owner) =>
-    [...getMetaAttributes(configuration, owner)]
-      .map(([name, value]) => `${name}=${value}`)
-      .filter((setting) => /^(target-role=(stopped|unpromoted|slave)|(clone|promoted|master)-max=0)$/i.test(setting))
-      .map((setting) => `${getElementId(owner) || owner.name} has ${setting}`),
-  );
-
-/** Whether the configuration alone keeps a resource from starting or from being promoted. */
-function isHeldBackOnPurpose(reading: ResourceReading, id: string): boolean {
-  const { state, configuration } = reading;
-  const constraints = listRelatedConstraints(configuration, id);
-  if (listHoldingSettings(configuration, id).length > 0 || state.disabled.includes(id)) return true;
-  if (constraints.some(({ name }) => name === 'rsc_ticket')) return true;
-  if (state.isOptIn && !constraints.some(({ name }) => name === 'rsc_location')) return true;
-
-  // A rule about a node attribute reacts to the node's condition, such as its connectivity. Depending on the version
-  // of Pacemaker, its ban has the ID of the rule or of the constraint.
-  const conditional = findElementsByTag(configuration, 'rsc_location')
-    .filter((item) =>
-      findElementsByTag(item, 'expression').some(({ attributes }) => !attributes.attribute?.startsWith('#')),
-    )
-    .flatMap(listSelfAndDescendants)
-    .map(getElementId);
-  const leftovers = listLeftoverBans(reading);
-  const lineage = listLineage(configuration, id).map(getElementId);
-  const excluded = [
-    ...state.standby,
-    ...state.switchedOff.map((setting) => setting.node),
-    ...state.bans
-      .filter((ban) => lineage.includes(ban.resource) && !leftovers.includes(ban))
-      .filter((ban) => !conditional.includes(ban.id))
-      .map((ban) => ban.node),
-  ];
-  return state.nodes.every((name) => excluded.includes(name));
-}
-
-const createDisabledWarning = ({ configuration }: ResourceReading, id: string, state: string): ClusterProblem => ({
+const createDisabledWarning = (reading: ResourceReading, id: string, state: string): ClusterProblem => ({
   name: 'resource-disabled',
   area: 'resources',
   severity: 'warning',
-  message: `${id} ${state} as configured${describeRelatedConfig(configuration, id)}`,
+  message: `${id} ${state} as configured${describeRelatedConfig(reading, id)}`,
 });
 
 /** Names the settings and constraints that may hold a resource back, including its group's or clone's. */
-function describeRelatedConfig(configuration: Element, id: string): string {
+function describeRelatedConfig({ state, configuration }: ResourceReading, id: string): string {
+  const role = state.targetRoles.get(id) ?? '';
   const utilization = listLineage(configuration, id).flatMap((owner) => getChildElements(owner, 'utilization'));
   const elements = [...listRelatedConstraints(configuration, id), ...utilization];
   const found = [
-    ...listHoldingSettings(configuration, id),
+    ...(/^(stopped|unpromoted|slave)$/i.test(role) ? [`${id} has target-role=${role}`] : []),
     ...elements.map(({ name, attributes }) => renderXmlElement(name, attributes)),
   ];
   return found.length === 0 ? '' : ` (see ${found.join(', ')})`;

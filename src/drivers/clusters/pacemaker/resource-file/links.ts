@@ -1,6 +1,7 @@
-import { type Element, getChildElements, XmlElement } from '../../../../formats/xml.ts';
-import { findElementsByTag, getElementId } from '../cib-attributes.ts';
+import { type Element, getChildElements, XmlElement, findElement } from '../../../../formats/xml.ts';
+import { findElementsByTag, getElementId, resolveIdRef } from '../cib-attributes.ts';
 import { listSelfAndDescendants } from '../cib.ts';
+import { compilePosixRegex } from '../../../../formats/posix-regex.ts';
 
 /* How the resources in a CIB's `<configuration>` refer to each other. */
 
@@ -24,12 +25,45 @@ export const listLineage = (configuration: Element, id: string): readonly Elemen
 const listConstraints = (configuration: Element) =>
   getChildElements(configuration, 'constraints').flatMap((section) => getChildElements(section));
 
-const listAllReferences = (constraint: Element) => listSelfAndDescendants(constraint).flatMap(listReferences);
+/** Replaces a tag by its members, and a template by the primitives that use it. Other IDs stand for themselves. */
+export function expandReference(configuration: Element | undefined, id: string): readonly string[] {
+  const tag = getChildElements(findElement(configuration, 'tags'), 'tag').find((item) => getElementId(item) === id);
+  const users = findElementsByTag(findElement(configuration, 'resources'), 'primitive').filter(
+    ({ attributes }) => attributes.template === id,
+  );
+  const members = [...getChildElements(tag, 'obj_ref'), ...users];
+  return members.length > 0 ? members.map(getElementId) : [id];
+}
 
-/** Lists the constraints that name a resource, or a group or clone that contains it. */
+/** Evaluates an rsc-pattern, which a leading `!` inverts. Pacemaker ignores a constraint whose pattern is invalid. */
+function matchesPattern(pattern: string, id: string): boolean {
+  try {
+    return compilePosixRegex(pattern.replace(/^!/, '')).test(id) !== pattern.startsWith('!');
+  } catch (error) {
+    if (error instanceof SyntaxError) return false;
+    throw error;
+  }
+}
+
+/** Lists the resources that a constraint applies to, including those behind its sets, tags, templates and pattern. */
+export function listConstrainedIds(configuration: Element | undefined, constraint: Element): readonly string[] {
+  const pattern = constraint.attributes['rsc-pattern'];
+  if (pattern !== undefined)
+    return getChildElements(findElement(configuration, 'resources'))
+      .map(getElementId)
+      .filter((id) => matchesPattern(pattern, id));
+  const sets = getChildElements(constraint, 'resource_set').map((set) => resolveIdRef(configuration, set));
+  return [constraint, ...sets.flatMap((set) => getChildElements(set))]
+    .flatMap(listReferences)
+    .flatMap((id) => expandReference(configuration, id));
+}
+
+/** Lists the constraints that apply to a resource, or to a group or clone that contains it. */
 export function listRelatedConstraints(configuration: Element, id: string): readonly Element[] {
   const ids = listLineage(configuration, id).map(getElementId);
-  return listConstraints(configuration).filter((item) => listAllReferences(item).some((other) => ids.includes(other)));
+  return listConstraints(configuration).filter((item) =>
+    listConstrainedIds(configuration, item).some((other) => ids.includes(other)),
+  );
 }
 
 /** Lists the primitives that groups, orders and colocations tie to a primitive, directly or not. Includes itself. */
@@ -37,7 +71,7 @@ export function listLinkedPrimitives(configuration: Element, id: string): readon
   const getTopLevel = (member: string) => listLineage(configuration, member).slice(-1);
   const links = listConstraints(configuration)
     .filter(({ name }) => name === 'rsc_order' || name === 'rsc_colocation')
-    .map((constraint) => listAllReferences(constraint).flatMap(getTopLevel));
+    .map((constraint) => listConstrainedIds(configuration, constraint).flatMap(getTopLevel));
   const linked = new Set(getTopLevel(id));
   // Iterating over a Set also visits the entries added along the way.
   for (const resource of linked)

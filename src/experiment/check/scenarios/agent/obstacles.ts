@@ -30,7 +30,7 @@ async function readPathParameters(agent: AgentUnderTest): Promise<readonly (read
   // Few agents can find their server without its PID file, and that file is not removed by accident.
   const isPath = ([name, value]: readonly [string, string]) =>
     value.startsWith('/') && !/pid|lock|sock|log/i.test(name);
-  return [...new Map([...defaults, ...agent.agent.parameters])].filter(isPath);
+  return [...new Map([...defaults, ...agent.agent.parameters(agent.guest)])].filter(isPath);
 }
 
 async function testStopWithMissingPath(agent: AgentUnderTest, condition: string): Promise<void> {
@@ -114,7 +114,7 @@ export const obstacleScenarios = {
       // systemd tracks a unit's processes by their cgroup, and deletes its PID file (systemd.service(5), PIDFile).
       if (agent.agent.unit !== undefined) throw new NotApplicableError();
       const main = findMainProcess(await agent.ensureRunning());
-      const paths = [...agent.agent.parameters.values()].filter((value) => value.startsWith('/'));
+      const paths = [...agent.agent.parameters(agent.guest).values()].filter((value) => value.startsWith('/'));
       const found = main ? await agent.mustRun(sh(pidFiles, String(main.pid), ...paths)) : '';
       const files = found.split('\n').filter((line) => line.startsWith('/'));
       if (files.length === 0) throw new NotApplicableError();
