@@ -19,3 +19,13 @@ test('a test that exited with an error is marked at its last line', () => {
 
   expect(locate({ wrong: ['exit code 1'], log })).toBe(1000);
 });
+
+test('lost writes are marked rather than earlier late ones', () => {
+  const write = { is: 'write', from: 0, answered: true, by: '' } as const;
+  const requests = [
+    { ...write, to: 1000, wrong: 'late' },
+    { ...write, to: 2000, wrong: 'lost' },
+  ] as const;
+
+  expect(locate({ wrong: ['1 acknowledged write lost'], clients: { requests, troubles: [] } })).toBe(2000);
+});

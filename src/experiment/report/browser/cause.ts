@@ -62,7 +62,9 @@ function locateCause(
   const trouble = data.clients?.troubles.find(
     (candidate) => isWithin(candidate.from) && verdict.includes(candidate.message),
   );
-  const write = data.clients?.requests.find((candidate) => isWithin(candidate.to) && candidate.wrong);
+  const wrongWrites = data.clients?.requests.filter((candidate) => isWithin(candidate.to) && candidate.wrong) ?? [];
+  // The verdict also puts lost and duplicate writes before late ones.
+  const write = wrongWrites.find(({ wrong }) => wrong !== 'late') ?? wrongWrites[0];
   const clientFailureAt = write?.to ?? trouble?.from;
   const action = failed.find((candidate) => candidate.action !== 'monitor');
   if (action && action.at <= (clientFailureAt ?? to)) return locateAction(data, action);
