@@ -6,7 +6,7 @@ set -eu
 tests=(
   --project fast --project integration --project interruptions --project kill-points --project dom0-sequences
   test/fuzz config/hostile interruptions/host-failures interruptions/kill-points interruptions/destroy test/sequences
-  verdict/availability-properties formats/xl-parser pacemaker/generated-cibs
+  verdict/availability-properties verdict/client-properties formats/xl-parser pacemaker/generated-cibs
 )
 if [ "${1:-}" = --containers ]; then
   tests=(--project sequences containers/sequences.test --testNamePattern 'keeps every invariant')

@@ -2,7 +2,7 @@ import { listProbedEndpoints, listSelectedServices, listSelectedFaultScenarios }
 import type { CheckRun, SelectedResource } from './check-run.ts';
 import { listScenarioNames, agentScenarios } from './scenarios/all.ts';
 import { agentScenarioGroupName } from '../history/scenario-names.ts';
-import type { TimedRequest } from '../history/requests.ts';
+import { type TimedRequest, listAcknowledgedWrites } from '../history/requests.ts';
 import { getDurationMs } from '../../util/time-span.ts';
 
 /** Reports a gap for each promotable resource whose replication lab cannot observe, unless cluster.health is set. */
@@ -63,6 +63,9 @@ function reportMeasurementGaps(run: CheckRun): void {
   const hasSeenOutage = histories.some(({ clients }) => clients?.operations.some(showsOutage));
   if (run.options.clients && histories.some(({ rule }) => rule?.halts) && !hasSeenOutage)
     run.addGap('whether the clients notice an outage', 'none of their requests failed, even when a node was down');
+  const writes = histories.flatMap(({ clients }) => listAcknowledgedWrites(clients?.operations ?? []));
+  if (run.isSelected('partition') && writes.length > 0 && writes.every(({ instance }) => instance === ''))
+    run.addGap('concurrent writers', 'the write client printed no instance ID, such as molly:4711');
 }
 
 /** Reports the failures that the crash scenarios resemble, and so may seem to cover. */

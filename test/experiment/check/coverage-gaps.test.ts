@@ -135,6 +135,13 @@ describe('the gaps of a run', () => {
   ] as const)('include the clients if they never failed during a power loss: %s', ([pattern, expected]) => {
     const history = buildPowerLoss({ clients: buildClientRun(buildWrites(pattern), faultAt), rule: { halts: true } });
 
-    expect(listRunGaps('kvm', undefined, [history])).toEqual([...expected, ...uninjected]);
+    expect(listRunGaps('kvm', undefined, [history])).toEqual([...expected, 'concurrent writers', ...uninjected]);
+  });
+
+  test('do not include concurrent writers if the write client printed an instance ID', () => {
+    const writes = buildWrites('.XX.').map((write) => ({ ...write, instance: 'a:1' }));
+    const history = buildPowerLoss({ clients: buildClientRun(writes, faultAt), rule: { halts: true } });
+
+    expect(listRunGaps('kvm', undefined, [history])).toEqual(uninjected);
   });
 });
