@@ -87,12 +87,40 @@ export async function startClients(options: ClientLoopOptions): Promise<RunningC
         if (isFinal) await stopSource();
         const finalRead = await requests.readUntilAnswered(maxDowntimeMs);
         // Other requests may have ended while the read was parsed.
-        return toRequests(operations.slice(0, operations.lastIndexOf(finalRead) + 1));
+        const measured = operations.slice(0, operations.lastIndexOf(finalRead) + 1);
+        const writes = listAcknowledgedWrites(measured).filter(
+          (write) => isIncluded(write) && write.to < finalRead.from,
+        );
+        const expected = [...(earlierWrites ?? []), ...writes.flatMap(({ numbers }) => numbers)];
+        return toRequests([...measured, ...(await readLateWrites(requests, finalRead, expected))]);
       },
       stop: stopSource,
     };
   };
   return { ...createSource(0, stop), history, fromNow: () => createSource(requests.now(), () => Promise.resolve()) };
+}
+
+/** How long a lagging replica has after the final read to show a write, before the write counts as lost. */
+const catchUpMs = 5000;
+
+/**
+ * Reads again while expected numbers are missing, since the final read follows the last write at once.
+ * @returns the last successful read, if there was any
+ */
+async function readLateWrites(
+  requests: RequestRecorder,
+  finalRead: ClientOperation,
+  expected: readonly number[],
+): Promise<readonly ClientOperation[]> {
+  if (!finalRead.answered) return [];
+  const wanted = new Set(expected);
+  let latest = finalRead;
+  while (!wanted.isSubsetOf(new Set(latest.numbers)) && requests.now() < finalRead.to + catchUpMs) {
+    await setTimeout(500);
+    const read = await requests.readUntilAnswered(0);
+    if (read.answered) latest = read;
+  }
+  return latest === finalRead ? [] : [latest];
 }
 
 /** Returns the numbers that were acknowledged, except for those that the latest read has already shown to be lost. */

@@ -63,6 +63,22 @@ test('a split-brain that also explains lost writes is mentioned once', () => {
   expect(message.match(/at the same time/g)).toHaveLength(1);
 });
 
+test.for([true, false])('a replica with a constant lag is late, but loses nothing (final: %s)', async (isFinal) => {
+  const stored: { number: number; at: number }[] = [];
+  const clients = await start(async (number) => {
+    if (number !== undefined) stored.push({ number, at: performance.now() });
+    const visible = stored.filter(({ at }) => at < performance.now() - 1000);
+    return { answered: true, message: visible.map((write) => write.number).join(' ') };
+  });
+  onTestFinished(clients.stop);
+  await expect.poll(() => stored.length).toBeGreaterThan(3);
+
+  const { clients: history } = await clients.measure(() => true, isFinal);
+
+  const missing = findLostWrites(assertDefined(history, 'the history'));
+  expect(new Set(missing.map(({ isLate }) => isLate))).toEqual(new Set([true]));
+});
+
 test('clients write and read, producing a Jepsen-compatible history', async () => {
   // Numbers from an earlier run are ignored.
   const [stored, lines]: [number[], JepsenHistoryLine[]] = [[5, 6, 6], []];
