@@ -39,9 +39,13 @@ export type PlannedActions = ReadonlyMap<string, readonly PlannedAction[]>;
 /** lab's default timeout, and the value that stands in for it so that it can be told from the user's in the graph. */
 const labTimeout = { id: 'op-options-timeout', value: '180s', ms: 180_000, markerMs: 179_999 };
 
-/** Builds a CIB in which nothing keeps any resource from running, preferably on one node. */
-function buildUnhinderedCib(cib: string, node: string | undefined): string {
+/**
+ * Builds a CIB in which nothing keeps any resource from running.
+ * @param preferredNode - defaults to a cluster node, because remote nodes get no promotion scores
+ */
+function buildUnhinderedCib(cib: string, preferredNode: string | undefined): string {
   const trial = new TrialCib(cib);
+  const node = preferredNode ?? trial.listMemberStates()[0]?.attributes.uname;
   const { editor, configuration } = trial;
   const resources = trial.getSection('resources');
   for (const section of [resources, findElement(configuration, 'rsc_defaults')])

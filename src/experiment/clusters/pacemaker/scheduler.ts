@@ -8,6 +8,7 @@ import { type PacemakerState, parseSimulatedState } from '../../../drivers/clust
 import { listGuestsWhereActive } from '../instances.ts';
 import simulateScript from './simulate.sh';
 import { runToExit, assertSucceeded } from '../../../util/run-or-throw.ts';
+import { toPortableName } from '../../../drivers/clusters/pacemaker/cluster/property-names.ts';
 
 /*
  * Pacemaker's scheduler reports what the cluster would do (crm_simulate(8)), but not why. To find the cause, rerun
@@ -93,7 +94,9 @@ export function listRemovableSettings(
   const devices = all.filter(({ attributes }) => attributes.class === 'stonith').map(({ attributes }) => attributes.id);
   const pairs = all.flatMap((at) => {
     const message =
-      at.name === 'nvpair' && !essentialPairNames.test(at.attributes.name ?? '') ? describePair(root, at) : undefined;
+      at.name === 'nvpair' && !essentialPairNames.test(toPortableName(at.attributes.name ?? ''))
+        ? describePair(root, at)
+        : undefined;
     const node = findEnclosingNodeName(at);
     if (message === undefined || excludedGuests.includes(node ?? '')) return [];
     return { start: at.start, end: at.end, message, at, isNodeAttribute: node !== undefined };

@@ -9,6 +9,7 @@ import {
   type Violation,
   type ViolationCategory,
   violationCategories,
+  isMissingWritesViolation,
 } from '../../history/violation.ts';
 import { type FailureContext, readClusterEvidence } from './cluster.ts';
 import { type FailingServer, findFailingServer, identifyServer } from './failing-server.ts';
@@ -99,7 +100,9 @@ async function readDataEvidence(scene: FailureContext): Promise<readonly Failure
     tested.resources.filter(({ id }) => serviceIds?.includes(id)),
     tested.observer.endpoints,
   );
-  const losses = violations.flatMap((violation) => (violation.type === 'lost-writes' ? (violation.losses ?? []) : []));
+  const losses = violations.flatMap((violation) =>
+    isMissingWritesViolation(violation) ? (violation.losses ?? []) : [],
+  );
   const involved = new Set(losses.flatMap(({ missingFrom, acknowledgedBy }) => [missingFrom ?? '', acknowledgedBy]));
   const nodes = [...involved].filter((name) => sample.guests[name]?.power === 'on');
   const watchMs = isFaultActive(history) ? 0 : errorWatchMs;
