@@ -109,15 +109,7 @@ export function resolveLabFromSpec(
   const [host] = hosts;
   const ownsHosts = discovered.machine !== undefined;
   const disks = resolveDisks(spec.disks, host.disks, (disk) => getPathInImageDirectory(image.path, `${disk}.dsk`));
-  const { size: bytes, ...imageValues } = image;
-  const baseImage: Image = {
-    ...imageValues,
-    bytes,
-    packages: spec.setup.packages.filter((entry) => !isPackageFile(entry)),
-    disabledServices: spec.disabledServices,
-    suffix: '',
-    uuid: image.uuid ?? v5(`${name}/Default`, UUID_NAMESPACE),
-  };
+  const baseImage = resolveBaseImage(spec);
   const resolveNetwork = ({ path: _, subnet, bridge, internet, ...otherValues }: NetworkSpec): Network => ({
     ...otherValues,
     subnet: formatSubnet(subnet),
@@ -157,9 +149,21 @@ export function resolveLabFromSpec(
   };
 }
 
+function resolveBaseImage({ name, image, setup, disabledServices }: LabSpec): Image {
+  const { size: bytes, ...imageValues } = image;
+  return {
+    ...imageValues,
+    bytes,
+    packages: setup.packages.filter((entry) => !isPackageFile(entry)),
+    disabledServices,
+    suffix: '',
+    uuid: image.uuid ?? v5(`${name}/Default`, UUID_NAMESPACE),
+  };
+}
+
 /**
- * Resolves shared storage: a host directory for guests without disks, otherwise a GFS2 filesystem. The filesystem defaults to
- * the disk named `shared`, if there is one.
+ * Resolves shared storage: a host directory for guests without disks, otherwise a GFS2 filesystem. The filesystem
+ * defaults to the disk named `shared`, if there is one.
  */
 function resolveStorage(
   { name, storage }: LabSpec,

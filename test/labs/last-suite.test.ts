@@ -8,7 +8,7 @@ import { getLabJournalPath } from '../../src/labs/registry.ts';
 import { createLabForExperiment } from './simulated-experiment.ts';
 
 // The simulator cannot finish a restore. One that has only begun has already replaced what the suite left behind.
-test('the guests count as the user’s own once the user restores a snapshot, but not if an experiment does', async () => {
+test('a state counts as the user’s own if the user restores it, but not if an experiment does', async () => {
   const { session, run, hold } = await createLabForExperiment();
   const journal = getLabJournalPath(loadLabConfig(session), session.env);
   recordLastSuite(journal, 'suite');

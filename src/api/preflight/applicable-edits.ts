@@ -100,7 +100,7 @@ function createRestartError(edits: readonly string[]): RestartRequiredError {
   );
 }
 
-function createRebuildError({ session, lab, place }: LabContext, edits: readonly string[]): RefusedError {
+function createRebuildError({ session, lab }: LabContext, edits: readonly string[]): RefusedError {
   // `lab destroy` forgets the options that the lab was created with, so the next `lab up` must repeat them.
   const { host, name } = session.chosen;
   const { ownsHosts } = lab;

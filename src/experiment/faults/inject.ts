@@ -55,7 +55,7 @@ const defaultDurationMs = 600_000;
  * Checks that the targeted domains belong to this lab, since faults address a domain by name only.
  * @throws UnmanagedObjectError if an unmanaged domain has the same name as a targeted guest
  */
-async function assertDomainsManaged({ lab, hosts, place }: LabContext, args: readonly string[]): Promise<void> {
+async function assertDomainsManaged({ lab, hosts }: LabContext, args: readonly string[]): Promise<void> {
   if (lab.ownsHosts) return;
   const { readState, readOwner } = getDrivers(lab).hypervisor;
   const names = args.flatMap((word) => word.split(','));

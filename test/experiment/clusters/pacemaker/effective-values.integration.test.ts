@@ -26,12 +26,12 @@ async function readCluster(sections: CibSections) {
   return {
     resources,
     primitives,
-    getAgent() {
+    getAgent: () => {
       const { agent } = assertDefined(primitives[0], 'a primitive');
       if (typeof agent !== 'object') throw new Error(agent);
       return agent;
     },
-    async readRisks() {
+    readRisks: async () => {
       const getMeta = await readResourceMeta(host, cluster.text);
       const risks = findConfigRisks({ ...cluster, getMeta }, { cluster: { token: 3000 } } as Lab);
       return risks.map(({ message }) => message).filter((message) => !message.includes('never fenced'));

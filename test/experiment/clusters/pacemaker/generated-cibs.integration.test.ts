@@ -108,7 +108,7 @@ const describeCall = (type: string | undefined, value: (name: string) => string 
 
 test('lab would call each agent as the scheduler does, from the first probe to the last stop', async () => {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(cibs, async (sections) => {
+  const property = fc.property(cibs, async (sections) => {
     const { host, path, graphPath, transition } = createClusterInFile(sections);
     const graphs = [readFileSync(graphPath, 'utf8')];
     const setAttribute = (node: string, name: string, value: string) => {
