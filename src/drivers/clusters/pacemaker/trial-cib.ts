@@ -1,5 +1,5 @@
 import { XmlEditor } from '../../../formats/xml-editor.ts';
-import { type Element, findElement, getChildElements, XmlElement } from '../../../formats/xml.ts';
+import { type Element, getChildElements, XmlElement } from '../../../formats/xml.ts';
 import { findElementsByTag, getElementId } from './cib-attributes.ts';
 
 /**
@@ -85,11 +85,20 @@ export class TrialCib {
     const ids = clones
       .flatMap((clone) => findElementsByTag(clone, 'primitive'))
       .flatMap((primitive) => [getElementId(primitive), `${getElementId(primitive)}:0`]);
-    for (const state of this.listMemberStates()) {
-      const score = state.attributes.uname === preferredNode ? '20000' : '10000';
-      const attributes = findElement(state, 'transient_attributes') ?? this.add(state, 'transient_attributes');
-      const set = findElement(attributes, 'instance_attributes') ?? this.add(attributes, 'instance_attributes');
-      for (const id of ids) this.add(set, 'nvpair', { name: `${prefix}master-${id}`, value: score });
+    for (const node of this.#listNodes()) {
+      const score = node.attributes.uname === preferredNode ? '20000' : '10000';
+      this.addPairs(node, 'instance_attributes', Object.fromEntries(ids.map((id) => [`${prefix}master-${id}`, score])));
     }
+  }
+
+  /** Returns every `<node>`. A remote node has none until it gets a permanent attribute, so those are created. */
+  #listNodes(): readonly Element[] {
+    const section = this.getSection('nodes');
+    const names = getChildElements(section, 'node').map(({ attributes }) => attributes.uname);
+    for (const { attributes } of getChildElements(this.#status, 'node_state')) {
+      const { id = '', uname = id, remote_node: isRemote } = attributes;
+      if (isRemote === 'true' && !names.includes(uname)) this.add(section, 'node', { id, uname, type: 'remote' });
+    }
+    return getChildElements(section, 'node');
   }
 }

@@ -41,7 +41,7 @@ const labTimeout = { id: 'op-options-timeout', value: '180s', ms: 180_000, marke
 
 /**
  * Builds a CIB in which nothing keeps any resource from running.
- * @param preferredNode - defaults to a cluster node, because remote nodes get no promotion scores
+ * @param preferredNode - defaults to a cluster node, because lab may not know of every remote node
  */
 function buildUnhinderedCib(cib: string, preferredNode: string | undefined): string {
   const trial = new TrialCib(cib);

@@ -22,6 +22,8 @@ export interface CibSections {
   readonly properties?: string;
   /** Each node's attributes, such as `site=north`. */
   readonly nodes?: Readonly<Record<string, string>>;
+  /** The name of a remote node, whose connection must be among the resources. */
+  readonly remoteNode?: string;
   readonly resources: string;
   readonly constraints?: string;
   /** Tags and defaults. */
@@ -29,10 +31,12 @@ export interface CibSections {
 }
 
 /** Renders a CIB, giving an ID to every element that needs one. */
-function renderCib({ properties = '', nodes = {}, resources, constraints = '', others = '' }: CibSections): string {
+function renderCib(sections: CibSections): string {
+  const { properties = '', nodes = {}, remoteNode, resources, constraints = '', others = '' } = sections;
   const nodeElements = nodeNames.map(
     (name, n) => `<node id="${n + 1}" uname="${name}">${pairsXml('instance_attributes', nodes[name] ?? '')}</node>`,
   );
+  if (remoteNode) nodeElements.push(`<node id="${remoteNode}" uname="${remoteNode}" type="remote"/>`);
   const cib = `<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0"
     have-quorum="1"><configuration>
     <crm_config>${pairsXml('cluster_property_set', `stonith-enabled=false ${properties}`)}</crm_config>

@@ -84,6 +84,14 @@ test.for<[string, Partial<CibSections>]>([
     { resources: `<clone id="c">${dummyXml('all')}</clone>${web}`, constraints: follows('web', 'c', '-INFINITY') },
   ],
   ['has no promotion score', { resources: promotable() }],
+  [
+    'has no promotion score, and runs only on a remote node',
+    {
+      remoteNode: 'far',
+      resources: `<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>${promotable()}`,
+      constraints: onEveryNode('rsc="c" score="-INFINITY"'),
+    },
+  ],
   ['overrides a default promoted-max', { resources: promotable('promoted-max=1'), others: defaults('promoted-max=0') }],
 ])('a resource is not held back on purpose if it %s', async ([, sections]) => {
   expect(await isHeldBack(sections)).toBe(false);
