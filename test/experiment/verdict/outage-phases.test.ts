@@ -15,7 +15,8 @@ function explain(from: number, to: number, events: readonly LoggedClusterEvent[]
     { after: 'end', story: { 0: 'A-' } },
   );
   const stream = { name: 'writes', requests: [], maxDowntimeMs: 60_000 };
-  return explainOutage({ from, to, gaps: [{ from, to }], isOngoing: false, stream, history, events });
+  const outage = { from, to, gaps: [{ from, to }], failures: 1, isOngoing: false, neverRecovered: false };
+  return explainOutage({ ...outage, stream, history, events });
 }
 
 /** The events of a move that takes 2 s to stop web and 1 s to start it. */

@@ -60,7 +60,7 @@ const renamedIn302 = [
   ['stop-removed-resources', 'stop-orphan-resources', 'false', 'true'],
 ] as const;
 
-test.each([...renamedIn302, ['fencing-watchdog-timeout', 'stonith-watchdog-timeout', '10s', '20s']])(
+test.each([...renamedIn302, ['fencing-watchdog-timeout', 'stonith-watchdog-timeout', '10s', '20s'] as const])(
   'since Pacemaker 3.0.2, %s overrides %s, even from a later set',
   (name, oldName, value, oldValue) => {
     const read = (release: string) =>
