@@ -12,7 +12,7 @@ export interface LostWrite {
   readonly instance: string;
   /** The start time of the first read that did not return the value. */
   readonly readFrom: number;
-  /** Set if the last read did return it. Otherwise, it is lost. */
+  /** Whether the final read returned the write. If not, the write is lost. */
   readonly isLate: boolean;
 }
 

@@ -76,7 +76,7 @@ export function listPropertyNames(name: string): readonly string[] {
 const isBefore = (release: string, other: string) => release.localeCompare(other, 'en', { numeric: true }) < 0;
 
 /**
- * Whether a release ignores a name that other releases read.
+ * Whether this Pacemaker release ignores a cluster property that other releases support.
  * @param release - such as `2.1.5`; an unknown release is assumed to read every name
  */
 export function isNameIgnored(name: string, release: string | undefined): boolean {
