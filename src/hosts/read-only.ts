@@ -45,9 +45,11 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   // Only a key name is allowed: options such as -s and -d modify keys.
   'corosync-cmapctl': /^[^ -][^ ]*$/,
   'corosync-quorumtool': /^-s/,
+  crm_attribute: /^--query --quiet --node \S+ --name \S+$/,
   crm_mon: /(^| )-1( |$)/,
+  crm_resource: /^--resource \S+ --get-parameter \S+$/,
   // `--simulate` acts on a temporary copy of the CIB.
-  crm_simulate: /^(--(live-check|xml-pipe) --run( --node-down=\S+)?|--xml-pipe --simulate --output-as=xml)$/,
+  crm_simulate: /^--(live-check|xml-pipe) (--run|--simulate --output-as=xml( --node-down=\S+)?)$/,
   crm_verify: /^--xml-pipe$/,
   crmadmin: /^(-D|-S [^ ]*)$/,
   // `date +FORMAT` prints the time. With other arguments, date may set the clock.

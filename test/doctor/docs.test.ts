@@ -14,7 +14,7 @@ test('docs/reference/doctor.md lists exactly the causes that doctor can report',
   ]);
   // The problems of an unhealthy cluster. A warning is never a cause.
   const problems = sources.flatMap((text) => [
-    ...text.matchAll(/'(resource-[a-z-]+|health-check-fails|partially-built)'/g),
+    ...text.matchAll(/'(resource-[a-z-]+|health-check-fails|partially-built|no-promotable-replica)'/g),
   ]);
   const warnings = ['resource-degraded', 'resource-disabled', 'resource-recovered'];
   const names = new Set(

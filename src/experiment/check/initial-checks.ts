@@ -91,13 +91,13 @@ export async function reportConfigDifferences(run: CheckRun): Promise<void> {
 
 /**
  * Reports the risks that the other commands warn about. `reportConfigDifferences` has covered fencing, and
- * `establishBaseline` the replicas without a promotion score.
+ * `establishBaseline` the replicas: only a fault shows whether they can take over without a promotion score.
  * @returns what they would call unhealthy
  */
 async function reportClusterProblems(run: CheckRun): Promise<readonly Violation[]> {
   const { session, lab, hosts } = run.tested.context;
   const all = await readClusterProblems(lab, { host: run.tested.firstNode, on: (name) => hosts.host(name) });
-  const problems = all.filter(({ area, name }) => area !== 'fencing' && name !== 'replica-unscored');
+  const problems = all.filter(({ area, name }) => area !== 'fencing' && name !== 'no-promotable-replica');
   for (const { message } of problems.filter(isRiskWarning)) addConfigViolation(run, { type: 'risk', detail: message });
   return listErrors(problems).map(({ message, fix }) => ({
     type: 'unhealthy',

@@ -168,15 +168,14 @@ test('a resource starts once its agent is corrected', async () => {
   expect(await lab.mustRun('status')).toMatch(/web on (molly|frederick)/);
 });
 
-/** Replaces the healthy lab's resources, which may use the agent `moody`. Returns the output of `lab up`. */
-async function applyResources(resources: string, constraints = ''): Promise<string> {
+/** Replaces the healthy lab's resources, which may use the agent `moody`. They await `lab up`. */
+async function prepareResources(resources: string, constraints = ''): Promise<void> {
   await restore();
   const agent = readFileSync('test/real/containers/moody', 'base64');
   const path = '/usr/lib/ocf/resource.d/heartbeat/moody';
   for (const node of ['molly', 'frederick'])
     await lab.sh(node, `echo ${agent} | base64 -d > ${path}; chmod +x ${path}`);
   lab.write({ 'resources.xml': buildPacemakerLab({ resources, constraints })['resources.xml'] ?? '' });
-  return lab.mustRun('up', '--yes');
 }
 
 const moodyAgent = 'class="ocf" provider="heartbeat" type="moody"';
@@ -195,7 +194,8 @@ test('expected results: a Stopped monitor, degraded monitors and a score from a 
   const score = '<rsc_location id="successor" rsc="db-clone" role="Promoted" node="frederick" score="10"/>';
   const warning = /limp is degraded on \w+: the disk is slow/;
 
-  await applyResources(job + limp + promotableDb('degraded=yes'), score);
+  await prepareResources(job + limp + promotableDb('degraded=yes'), score);
+  await lab.mustRun('up', '--yes');
 
   await expect.poll(async () => (await run('lab status')).output, { timeout: 60_000 }).toMatch(warning);
   for (const line of ['lab up', 'lab status', 'lab wait --within 1m', 'lab check --only standby --jobs 1']) {
@@ -212,12 +212,21 @@ test('replicas: lab up waits for one that can take over, and the commands agree 
   const setScore = (score: number) => lab.sh('frederick', `attrd_updater --name master-db --update=${score}`);
   const readStatus = async () => (await run('lab status')).output;
   const startedAt = Date.now();
+  await prepareResources(promotableDb());
 
-  expect(await applyResources(promotableDb())).toContain(message);
+  expect(await run('lab up --yes')).toMatchObject({ code: 1, output: expect.stringContaining(message) as string });
 
   expect(Date.now() - startedAt).toBeGreaterThan(60_000);
-  expect(await readStatus()).toContain(`warning: ${message}`);
-  expect(await run('lab wait')).toMatchObject({ code: 0, output: expect.stringContaining(message) as string });
+  expect(await readStatus()).toMatch(/the cluster is not healthy[^]*cluster\.accept/);
+  expect(await run('lab wait --within 3s')).toMatchObject({ code: 1 });
+
+  const labFile = files['lab.yaml'] ?? '';
+  lab.write({
+    'lab.yaml': labFile.replace('cluster: {', '$& accept: { no-promotable-replica: it elects later },'),
+  });
+  expect(await lab.mustRun('up')).toContain(message);
+  expect(await run('lab wait --within 30s')).toMatchObject({ code: 0 });
+  lab.write({ 'lab.yaml': labFile });
 
   await setScore(-1);
   await expect.poll(readStatus, { timeout: 30_000 }).toContain('the cluster is not healthy');

@@ -1,6 +1,6 @@
 import { mergeFenceHistories, type ClusterView } from '../../../drivers/clusters/view.ts';
 import { listMembershipProblems } from '../../../drivers/clusters/problems.ts';
-import { addScheduledSuccessors } from '../../../drivers/clusters/pacemaker/diagnosis/replicas.ts';
+import { addUnscoredSuccessors } from '../../../drivers/clusters/pacemaker/diagnosis/successors.ts';
 import { listFailureErrors } from '../../../drivers/clusters/pacemaker/diagnosis/resource-problems.ts';
 import { quoteArgv, renderShellVariables } from '../../../model/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
@@ -254,7 +254,7 @@ export async function readPacemakerGuestState(
     activity: Object.fromEntries([...reported, ...probed]),
     out: view ? undefined : await readStackDownReason(guest),
     cluster: view && {
-      view: isIdleController ? await addScheduledSuccessors(node, view) : view,
+      view: isIdleController ? await addUnscoredSuccessors(node, view) : view,
       isIdle: isIdleController,
     },
   };

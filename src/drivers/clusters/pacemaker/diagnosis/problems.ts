@@ -16,7 +16,8 @@ import { createFencingContext } from '../fencing/steps.ts';
 import { readFailedHealthChecks } from './health.ts';
 import { isMentionedInResourceFile } from '../resource-file/scan.ts';
 import { readHeldBackResources } from './held-back.ts';
-import { addScheduledSuccessors, listReplicaProblems } from './replicas.ts';
+import { acceptsUnreadyClones, listReplicaProblems } from './replicas.ts';
+import { addUnscoredSuccessors } from './successors.ts';
 import { isLeftoverBan, listResourceProblems } from './resource-problems.ts';
 
 /** The doctor's names for the settings that disable fencing. */
@@ -111,7 +112,7 @@ export async function readPacemakerProblems(
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration, heldBack, isInResourceFile, canRejoin }),
-    ...listReplicaProblems(await addScheduledSuccessors(readers.host, state), node),
+    ...listReplicaProblems(await addUnscoredSuccessors(readers.host, state), node, acceptsUnreadyClones(lab)),
     ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),
   ];

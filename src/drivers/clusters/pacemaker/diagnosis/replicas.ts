@@ -1,5 +1,5 @@
+import type { Lab } from '../../../../config/lab.ts';
 import { type Element, findElement, getChildElements } from '../../../../formats/xml.ts';
-import type { HostReader } from '../../../../model/host.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import { createCommandFix } from '../../../checks/check.ts';
 import type { ClusterProblem } from '../../problems.ts';
@@ -10,13 +10,15 @@ import { isWithinGracePeriod, listPromotableClones } from './promotion.ts';
 
 /*
  * Decides, for every command, whether a replica can take over from its primary. It can if its agent has set a
- * promotion score of at least 0, or if the scheduler would promote it anyway, because constraints add to that score.
+ * promotion score of at least 0. successors.ts finds the replicas that can do so without one.
  */
 
 /** A promotable clone with one primary, and with replicas of which none can take over. */
 export interface UnreadyClone {
   readonly id: string;
   readonly primitives: readonly string[];
+  /** The primitives' agents, such as `ocf:heartbeat:pgsql`. */
+  readonly agents: readonly string[];
   /** The node on which it is promoted. */
   readonly primary: string;
   /** The nodes that run a replica, and on which the configuration allows a promotion. */
@@ -27,7 +29,7 @@ export interface UnreadyClone {
   readonly isRecent: boolean;
 }
 
-/** Which instances can be promoted. Those that rely on constraints count only after `addScheduledSuccessors`. */
+/** Which instances can be promoted. Those without a score count only after `addUnscoredSuccessors`. */
 export interface ReplicaReadiness {
   /** The nodes on which each primitive may be promoted, whether or not it runs there. */
   readonly promotionCandidates: ReadonlyMap<string, readonly string[]>;
@@ -88,6 +90,7 @@ function findUnreadyClone(root: Element, clone: Element, scores: readonly Promot
   return {
     id: getElementId(clone),
     primitives,
+    agents: [...new Set(instances.map(({ attributes }) => attributes.resource_agent ?? ''))],
     primary,
     replicas,
     isRefused: replicas.every((replica) => replicaScores.some(({ node }) => node === replica)),
@@ -108,52 +111,33 @@ export function parseReplicaReadiness(root: Element): ReplicaReadiness {
   };
 }
 
-/** A line of crm_simulate's transition summary: `* Promote db:0 ( Unpromoted -> Promoted frederick )`. */
-const promotionPattern = /^ *\* Promote +([^\s:]+)\S* +\(.* Promoted (\S+) \)(?!.*blocked)/gm;
-
-/** Returns the node that the scheduler would promote if the primary's node left. The cluster is not affected. */
-async function readSuccessor(host: Pick<HostReader, 'read'>, clone: UnreadyClone): Promise<string | undefined> {
-  const { stdout } = await host.read(['crm_simulate', '--live-check', '--run', `--node-down=${clone.primary}`]);
-  return [...stdout.matchAll(promotionPattern)].find(([, id = '']) => clone.primitives.includes(id))?.[2];
-}
-
-/**
- * Asks the scheduler about each unready clone, and adds the replicas that it would promote. Runs no command if all
- * clones are ready. A clone stays unready if the simulation fails.
- */
-export async function addScheduledSuccessors<State extends ReplicaReadiness>(
-  host: Pick<HostReader, 'read'>,
-  state: State,
-): Promise<State> {
-  const promotionCandidates = new Map(state.promotionCandidates);
-  const unreadyClones: UnreadyClone[] = [];
-  for (const clone of state.unreadyClones) {
-    const successor = await readSuccessor(host, clone);
-    if (successor === undefined) unreadyClones.push(clone);
-    else
-      for (const id of clone.primitives)
-        promotionCandidates.set(id, [...(promotionCandidates.get(id) ?? []), successor]);
-  }
-  return { ...state, promotionCandidates, unreadyClones };
-}
-
 /** Explains why a clone cannot fail over. */
 export const describeUnreadyClone = ({ id, primary, replicas, isRefused }: UnreadyClone): string =>
   `no ${id} replica can take over from ${primary}: ` +
   `the agent has set ${isRefused ? 'a negative' : 'no usable'} promotion score on ${joinWithAnd(replicas)}`;
 
+/** The name of the problem, and of the risk in `cluster.accept`. `lab check` has a violation of the same name. */
+export const unreadyCloneProblem = 'no-promotable-replica';
+
+/** Whether lab.yaml accepts that no replica has a score, as when the agent sets one only after a failure. */
+export const acceptsUnreadyClones = ({ cluster }: Pick<Lab, 'cluster'>): boolean =>
+  cluster.accept?.[unreadyCloneProblem] !== undefined;
+
 /**
- * Lists the clones that cannot fail over. A negative score is the agent's refusal. A missing one is only a warning
- * after the grace period, because some agents set scores only once the primary has failed.
+ * Lists the clones that cannot fail over.
  * @param node - where the fix is to be run
  */
-export function listReplicaProblems({ unreadyClones }: ReplicaReadiness, node: string): readonly ClusterProblem[] {
+export function listReplicaProblems(
+  { unreadyClones }: ReplicaReadiness,
+  node: string,
+  isAccepted: boolean,
+): readonly ClusterProblem[] {
   const fix = createCommandFix('see the promotion scores', node, ['crm_mon', '-1', '--show-node-attributes']);
+  const common = { name: unreadyCloneProblem, area: 'resources' } as const;
+  const advice = `; if it sets one only after the primary has failed, add ${unreadyCloneProblem} to cluster.accept`;
   return unreadyClones.map((clone): ClusterProblem => {
     const message = describeUnreadyClone(clone);
-    const common = { area: 'resources', fix } as const;
-    if (clone.isRefused) return { ...common, severity: 'pending', name: 'replica-not-ready', message };
-    const unscored = { ...common, name: 'replica-unscored', message };
-    return clone.isRecent ? { ...unscored, severity: 'pending' } : { ...unscored, severity: 'warning', isRisk: true };
+    if (isAccepted) return { ...common, severity: 'warning', message: `${message} (accepted in lab.yaml)` };
+    return { ...common, severity: 'pending', message: clone.isRecent ? message : message + advice, fix };
   });
 }

@@ -21,7 +21,8 @@ import {
   waitForIdleChange,
   planResourceRetry,
 } from '../crm-mon.ts';
-import { addScheduledSuccessors, describeUnreadyClone } from '../diagnosis/replicas.ts';
+import { acceptsUnreadyClones, describeUnreadyClone } from '../diagnosis/replicas.ts';
+import { addUnscoredSuccessors } from '../diagnosis/successors.ts';
 import { rejoinAdvice } from '../diagnosis/resource-problems.ts';
 import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from '../fencing/fenced-guests.ts';
 import { createResourceDiagnoser } from '../diagnosis/failed-starts.ts';
@@ -231,9 +232,9 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     // The earlier state counts too, because a promotion may have begun after the cluster was found idle.
     const awaited = [...live.state.awaitingPromotion, ...state.awaitingPromotion].find(mayBeInFile);
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
-    const { unreadyClones } = await addScheduledSuccessors(guest, state);
+    const { unreadyClones } = await addUnscoredSuccessors(guest, state);
     const unready = unreadyClones.find(({ id, isRecent }) => isRecent && mayBeInFile(id));
-    if (unready) return [wait(describeUnreadyClone(unready))];
+    if (unready && !acceptsUnreadyClones(file.lab)) return [wait(describeUnreadyClone(unready))];
     const desired = loaded ? listSelfAndDescendants(parseUserConfiguration(loaded.configuration, 'the CIB')) : [];
     const notes = [
       ...(loaded ? [...describeAdaptations(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
