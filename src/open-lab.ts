@@ -22,6 +22,7 @@ import { runDoctor } from './api/doctor.ts';
 import { stopLab } from './api/down.ts';
 import { endFaults } from './experiment/faults/end.ts';
 import { injectFault, type InjectedFault, type FaultOptions } from './experiment/faults/inject.ts';
+import { appendToCallLog } from './experiment/programs/call-log.ts';
 import { runNoOpFenceTest } from './api/fence-test.ts';
 import { type Forward, forwardPort } from './api/forward.ts';
 import { createGuestShell, type GuestShell, type CallListener } from './api/guest-shell.ts';
@@ -162,9 +163,13 @@ export interface LabHandle {
  * const { stdout } = await lab.guest('frederick').$`crm_mon -1`;
  * await lab.destroy();
  */
-export const openLab: (options?: LabOptions) => Promise<LabHandle> = redactCall(async (options: LabOptions = {}) =>
-  createLabHandle(createLibrarySession(options)),
-);
+export const openLab: (options?: LabOptions) => Promise<LabHandle> = redactCall(async (options: LabOptions = {}) => {
+  const logCall: CallListener = (text) => {
+    appendToCallLog(options.env ?? process.env, text);
+    return () => undefined;
+  };
+  return createLabHandle(createLibrarySession(options), logCall);
+});
 
 // JavaScript callers have no type checking, and ignoring a misspelt option could mean waiting for the wrong thing.
 const names = z.array(z.string());

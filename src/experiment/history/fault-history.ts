@@ -170,6 +170,8 @@ export interface FaultHistory extends RecordedRequests {
   /** Undefined before the fault. */
   readonly rule?: FailoverRule;
   readonly periods: readonly ObservationPeriod[];
+  /** For `lab test`: when its program ran a command that may have injected a fault. */
+  readonly possibleFaultTimes?: readonly number[];
   /** Why the fault could not be injected, if so. */
   readonly injectionError?: string;
   /** Set if the fault only served to move the service to the guest that the scenario targets. */

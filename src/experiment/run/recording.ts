@@ -1,4 +1,3 @@
-import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { filterLabToNodes } from '../../config/nodes.ts';
@@ -8,7 +7,7 @@ import type { HostName } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import { buildReportData, type ExperimentReportInput, type ReportData, renderTimelineLog } from '../report/data.ts';
-import type { ReportLogEntry } from '../history/log-entry.ts';
+import { readCallLog } from '../programs/call-log.ts';
 import {
   buildInitialEvents,
   parseClusterEvents,
@@ -178,12 +177,4 @@ async function readVersions(context: LabContext): Promise<readonly string[]> {
 function writeReportPage(directory: string, data: ReportData): void {
   writeTrackedPage(join(directory, 'report.html'), data, renderReportPage);
   writeTrackedFile(join(directory, 'data.json'), JSON.stringify(data));
-}
-
-/** Reads the command log written by the wrapper scripts on a test's PATH. */
-function readCallLog(path: string | undefined): readonly ReportLogEntry[] {
-  const text = path !== undefined && existsSync(path) ? readFileSync(path, 'utf8') : '';
-  return [...text.matchAll(/^(\d+\.\d+) (.*)$/gm)].map(([, seconds, command = '']) => {
-    return { at: 1000 * Number(seconds), from: 'lab', text: command };
-  });
 }

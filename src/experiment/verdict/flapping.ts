@@ -27,10 +27,8 @@ const recentUptimeCount = 3;
 
 /** What one stream's outages amount to. */
 export interface FlappingAssessment {
-  /** The times that the service went down, in order. */
-  readonly outages: readonly Outage[];
-  /** Whether they cost more than a failover and a failback may. */
-  readonly isExcessive: boolean;
+  /** The outages after the first fault that caused more than a failover and a failback may. Empty if none did. */
+  readonly excessiveOutages: readonly Outage[];
   /** Whether the service has stayed up long enough to show that no further outage follows. */
   readonly hasStopped: boolean;
 }
@@ -48,16 +46,19 @@ function listSubstantialOutages(stream: RequestStream, excusedUntil: number): re
 const listUptimesMs = (outages: readonly TimeSpan[]): readonly number[] =>
   outages.slice(1).map(({ from }, n) => from - (outages[n]?.to ?? from));
 
-/**
- * Decides whether a stream flaps.
- * @param excusedUntil - see `listOutages`
- * @param countsFrom - in epoch milliseconds. Outages that ended earlier do not count towards `isExcessive`
- */
-export function assessFlapping(
-  stream: RequestStream,
-  excusedUntil: number,
-  countsFrom = -Infinity,
-): FlappingAssessment {
+/** What a stream's outages are judged against. All times are in epoch milliseconds. */
+interface FlappingConditions {
+  /** See `listOutages`. */
+  readonly excusedUntil: number;
+  /** The outages that end after each of these times have an allowance of their own. */
+  readonly faultTimes?: readonly number[];
+  /** Outages that ended earlier are never excessive. */
+  readonly countsFrom?: number;
+}
+
+/** Decides whether a stream flaps. */
+export function assessFlapping(stream: RequestStream, conditions: FlappingConditions): FlappingAssessment {
+  const { excusedUntil, faultTimes = [], countsFrom = -Infinity } = conditions;
   const { requests, maxDowntimeMs: limitMs } = stream;
   const briefMs = briefUptimeShare * limitMs;
   const exceedsAllowance = (spans: readonly TimeSpan[]) => {
@@ -70,9 +71,12 @@ export function assessFlapping(
   const maxWatchMs = exceedsAllowance(outages) ? limitMs : briefMs;
   const uptimes = listUptimesMs(outages.slice(-recentUptimeCount - 1)).filter((ms) => ms < maxWatchMs);
   const watchMs = Math.min(maxWatchMs, uptimeFactor * Math.max(0, ...uptimes));
+  const byFault = Map.groupBy(
+    outages.filter(({ to }) => to > countsFrom),
+    ({ to }) => faultTimes.findLast((at) => at < to),
+  );
   return {
-    outages,
-    isExcessive: exceedsAllowance(outages.filter(({ to }) => to > countsFrom)),
+    excessiveOutages: byFault.values().find(exceedsAllowance) ?? [],
     hasStopped: (requests.at(-1)?.to ?? 0) - (outages.at(-1)?.to ?? -Infinity) >= watchMs,
   };
 }

@@ -41,11 +41,20 @@ test.for([
   expect(listTypes(buildFault(buildWrites(pattern)))).toEqual([]);
 });
 
-test('flapping that stops fails a single fault, but not a test, which may have a fault for each outage', () => {
+/** Returns the time at which each of these outages begins. */
+const listFaultTimes = (upSeconds: number, downSeconds: number, times: number, from = 0) =>
+  Array.from({ length: times }, (_, n) => from + 1000 * (upSeconds + n * (upSeconds + downSeconds)));
+
+test('flapping that stops fails a fault and a test, unless the test ran a command for each outage', () => {
   const pattern = flap(5, 9, 30) + up(3);
+  const judgeTest = (possibleFaultTimes: number[]) => listTypes({ ...buildTest(pattern), possibleFaultTimes });
+  const all = listFaultTimes(5, 9, 30);
 
   expect(judgeHistory(buildFault(buildWrites(pattern))).findings).toEqual(['failed flapping']);
-  expect(listTypes(buildTest(pattern))).toEqual([]);
+  expect(judgeTest([])).toEqual(['flapping']);
+  expect(judgeTest(all.slice(0, 1))).toEqual(['flapping']);
+  expect(judgeTest(all.toSpliced(5, 15))).toEqual(['flapping']);
+  expect(judgeTest(all)).toEqual([]);
 });
 
 test('a service that keeps hanging flaps, but one that is always slow does not', () => {
@@ -110,5 +119,7 @@ test.for([
 });
 
 test('a test that injects thirty faults in quick succession passes', () => {
-  expect(measure(flap(5, 9, 30) + up(60), 421, buildTestHistory([]))).toEqual({ second: 428, types: [] });
+  const history = { ...buildTestHistory([]), possibleFaultTimes: listFaultTimes(5, 9, 30, faultAt) };
+
+  expect(measure(flap(5, 9, 30) + up(60), 421, history)).toEqual({ second: 428, types: [] });
 });

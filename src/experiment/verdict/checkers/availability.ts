@@ -75,17 +75,14 @@ export function checkAvailability(history: FaultHistory): readonly Violation[] {
     .sort((a, b) => b.ms - a.ms);
 }
 
-/**
- * Checks that no stream kept going down. A `lab test` program may cause any number of outages, by means that `lab`
- * cannot see, so they count against the service only if they go on after the program has exited.
- */
+/** Checks that no stream kept going down. */
 export function checkFlapping(history: FaultHistory): readonly Violation[] {
   const streams = listRequestStreams(history);
-  const knowsFaults = history.periods.length > 0;
+  const conditions = { excusedUntil: getExcusedUntil(history), faultTimes: history.possibleFaultTimes };
   const violations = streams.flatMap((stream): readonly Violation<'flapping'>[] => {
-    const { outages, isExcessive, hasStopped } = assessFlapping(stream, getExcusedUntil(history));
+    const { excessiveOutages: outages, hasStopped } = assessFlapping(stream, conditions);
     const [first, last] = [outages[0], outages.at(-1)];
-    if (!first || !last || !isExcessive || (hasStopped && !knowsFaults)) return [];
+    if (!first || !last) return [];
     return [
       {
         type: 'flapping',
@@ -114,7 +111,7 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
   const streams = listRequestStreams(history).map((stream) => ({
     ...stream,
     outages: listOutages(stream, excusedUntil),
-    flapping: assessFlapping(stream, excusedUntil, countsFrom),
+    flapping: assessFlapping(stream, { excusedUntil, countsFrom }),
   }));
   const isSteady = ({ requests, outages, flapping }: (typeof streams)[number]) => {
     const successes = requests.filter(({ from, answered }) => answered && from >= settledAt).length;
@@ -122,5 +119,6 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
   };
   const isDown = ({ outages, maxDowntimeMs }: (typeof streams)[number]) =>
     outages.some(({ from, to }) => to - Math.max(from, countsFrom) > maxDowntimeMs);
-  return streams.every(isSteady) || streams.some((stream) => isDown(stream) || stream.flapping.isExcessive);
+  const isFlapping = ({ flapping }: (typeof streams)[number]) => flapping.excessiveOutages.length > 0;
+  return streams.every(isSteady) || streams.some(isDown) || streams.some(isFlapping);
 }
