@@ -45,15 +45,18 @@ export async function runUserProgram(
   const child = startProgram(argv, { env, extendEnv: false, stdin: 'ignore' });
   const kill = () => killProcessGroup(child.pid, 'SIGKILL');
   const streams = [child.stdout, child.stderr];
-  let stdout = '';
+  const output = { stdout: '', stderr: '' };
   let length = 0;
-  for (const stream of streams)
-    stream.setEncoding('utf8').on('data', (text: string) => {
+  let lastWritten: keyof typeof output = 'stdout';
+  for (const name of ['stdout', 'stderr'] as const)
+    child[name].setEncoding('utf8').on('data', (text: string) => {
       length += text.length;
       if (length > maxUserProgramOutputBytes) kill();
-      else if (stream === child.stdout) stdout += text;
+      else output[name] += text;
+      if (/\S/.test(text)) lastWritten = name;
     });
-  const flushLines = forwardLines(streams, onLine);
+  // Splitting a client's response into lines would add to its response time.
+  const flushLines = onLine && forwardLines(streams, onLine);
   const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
   const abortSignals = signal ? [timeout, signal] : [timeout];
   for (const abortSignal of abortSignals) abortSignal.addEventListener('abort', kill);
@@ -64,30 +67,36 @@ export async function runUserProgram(
   const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
   assertNotInterrupted({ signal });
-  const lastLine = flushLines();
+  flushLines?.();
+  const { stdout } = output;
   if (child.pid === undefined) return { stdout, failure: `failed to start: ${originalMessage}` };
   if (length > maxUserProgramOutputBytes) return { stdout, failure: outputLimitMessage };
   if (code === 0) return { stdout };
   if (timeout.aborted) return { stdout, failure: `timed out after ${formatElapsed(timeoutMs)}` };
   if (code === undefined) return { stdout, failure: `killed by ${String(fatalSignal)}` };
-  return { stdout, failure: `exit code ${code}`, lastLine: lastLine || undefined };
+  return { stdout, failure: `exit code ${code}`, lastLine: findLastLine(output[lastWritten]) };
+}
+
+/** Returns the last line that is not blank, if there is one. */
+function findLastLine(output: string): string | undefined {
+  const text = output.trimEnd();
+  const start = Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r')) + 1;
+  return text.slice(start, start + outputLimits.characters).trim() || undefined;
 }
 
 /**
  * Forwards the leading lines of the streams as they arrive. Avoids node:readline, which drops the partial last line
  * of a destroyed stream.
- * @returns a function that flushes the trailing lines and returns the last non-empty line
+ * @returns a function that flushes the trailing lines
  */
-function forwardLines(streams: readonly Readable[], onLine?: (text: string) => void): () => string {
+function forwardLines(streams: readonly Readable[], onLine: (text: string) => void): () => void {
   const unfinished = new Map<Readable, string>();
   const tail: string[] = [];
   let count = 0;
-  let last = '';
   function add(lines: readonly string[]): void {
     for (const fullLine of lines) {
       const line = fullLine.slice(0, outputLimits.characters);
-      last = line.trim() || last;
-      if (++count <= outputLimits.first) onLine?.(line);
+      if (++count <= outputLimits.first) onLine(line);
       else tail.push(line);
     }
     tail.splice(0, tail.length - outputLimits.last);
@@ -100,9 +109,8 @@ function forwardLines(streams: readonly Readable[], onLine?: (text: string) => v
     });
   return () => {
     add([...unfinished.values()].filter(Boolean));
-    if (count > outputLimits.first + outputLimits.last) onLine?.('… (lines omitted)');
-    for (const line of tail) onLine?.(line);
-    return last;
+    if (count > outputLimits.first + outputLimits.last) onLine('… (lines omitted)');
+    for (const line of tail) onLine(line);
   };
 }
 

@@ -53,15 +53,24 @@ function listResponseGaps(requests: readonly TimedRequest[]): readonly ResponseG
   return gaps;
 }
 
+/** Returns how long each response took, fastest first. */
+const listLatenciesMs = (requests: readonly TimedRequest[]): readonly number[] =>
+  requests.flatMap(({ from, to, answered }) => (answered ? to - from : [])).sort((a, b) => a - b);
+
 /** Returns how long a response typically takes, or 0 if there was none. */
 export function getMedianLatencyMs(requests: readonly TimedRequest[]): number {
-  const latencies = requests.flatMap(({ from, to, answered }) => (answered ? to - from : [])).sort((a, b) => a - b);
+  const latencies = listLatenciesMs(requests);
   return latencies[Math.floor(latencies.length / 2)] ?? 0;
 }
 
-/** Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. */
-const getSlowResponseMs = (requests: readonly TimedRequest[]): number =>
-  Math.min(1000, Math.max(250, 10 * getMedianLatencyMs(requests)));
+/**
+ * Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. A client
+ * that is always slow, such as a large read, may take three times as long as its fastest request.
+ */
+function getSlowResponseMs(requests: readonly TimedRequest[]): number {
+  const [fastestMs = 0] = listLatenciesMs(requests);
+  return Math.max(250, Math.min(1000, 10 * getMedianLatencyMs(requests)), 3 * fastestMs);
+}
 
 /**
  * Returns a stream's outages, in order. A slow response is an outage too, but only failures keep one going.

@@ -44,6 +44,15 @@ test.for<[string, Request[], [number, number][]]>([
     [],
   ],
   [
+    'is not a read that always takes seconds, until it takes far longer',
+    [
+      [0, 1800, '.'],
+      [2000, 4500, '.'],
+      [5000, 12_000, '.'],
+    ],
+    [[5000, 12_000]],
+  ],
+  [
     'is a slow response from a fast service',
     [
       [0, 10, '.'],
