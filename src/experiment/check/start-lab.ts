@@ -82,17 +82,18 @@ export async function openTestedCluster(
   upError: RunFailedError | undefined,
 ): Promise<ClusterUnderTest> {
   if (!upError) return ClusterUnderTest.open(context, command);
-  const startError = new ClusterStartError('the cluster failed to start, so no scenarios were run');
-  startError.cause = upError;
+  const toStartError = (reason: string) =>
+    Object.assign(new ClusterStartError(`${reason}, so no scenarios were run`), { cause: upError });
+  const notStarted = toStartError('the cluster failed to start');
   const tested = await ClusterUnderTest.open(context, command, 5000).catch((error: unknown) => {
-    throw isExpectedFailure(error) ? startError : error;
+    throw isExpectedFailure(error) ? notStarted : error;
   });
   const { failed = [], barred = [] } = await tested.view();
   const hasFailed = ({ id }: { readonly id: string }) => failed.some((text) => text.startsWith(id));
   const isNodeOut = barred.length > 0 || tested.nodes.length < context.lab.guests.length;
   const isCause = tested.resources.some(({ primitives }) => isNodeOut || primitives.some(hasFailed));
   if (upError.isResourceFailure && tested.nodes.length > 0 && isCause) return tested;
-  throw startError;
+  throw isNodeOut ? notStarted : toStartError('lab up failed');
 }
 
 /** @throws LabError if the cluster is set not to start resources, as they would stay down even after a reboot */

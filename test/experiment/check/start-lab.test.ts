@@ -70,12 +70,21 @@ describe('after a failed lab up', () => {
 
   test.each([
     ['only a fence device has failed', { failed: ['fence_start_0 on a'] }, resourceFailure],
-    ['no node is online', { nodes: [] }, resourceFailure],
     ['the failed step is unrelated to the resources', { failed: ['web_start_0 on a'] }, createUpError({})],
   ])('no scenarios run if %s', async (_, state, cause) => {
     givenCluster(state);
 
-    await expect(openTestedCluster(context, cause)).rejects.toMatchObject({ ...notStarted, cause });
+    await expect(openTestedCluster(context, cause)).rejects.toMatchObject({
+      message: 'lab up failed, so no scenarios were run',
+      exitCode: 3,
+      cause,
+    });
+  });
+
+  test('no scenarios run if no node is online', async () => {
+    givenCluster({ nodes: [] });
+
+    await expect(openTestedCluster(context, resourceFailure)).rejects.toMatchObject(notStarted);
   });
 
   test('no scenarios run if the cluster does not respond', async () => {
