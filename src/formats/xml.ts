@@ -111,3 +111,9 @@ export function getChildElements(parent: Element | undefined, name?: string): re
 export function findElement(parent: Element | undefined, ...names: readonly string[]): Element | undefined {
   return names.reduce<Element | undefined>((current, name) => getChildElements(current, name)[0], parent);
 }
+
+/** Lists an element and all its descendants, in document order. */
+export const listSelfAndDescendants = (item: Element): readonly Element[] => [
+  item,
+  ...getChildElements(item).flatMap(listSelfAndDescendants),
+];

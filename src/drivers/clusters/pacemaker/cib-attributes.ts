@@ -1,5 +1,4 @@
-import { getChildElements, type Element } from '../../../formats/xml.ts';
-import { listSelfAndDescendants } from './cib.ts';
+import { getChildElements, type Element, listSelfAndDescendants } from '../../../formats/xml.ts';
 
 /** Returns the element that `id-ref` points to, falling back to the element itself. */
 export function resolveIdRef(cib: Element | undefined, item: Element): Element {

@@ -5,6 +5,7 @@ import {
   parseXml,
   XmlComment,
   XmlElement,
+  listSelfAndDescendants,
 } from '../../../formats/xml.ts';
 import { type Change, command, decodeText, file } from '../../../model/change.ts';
 import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
@@ -92,12 +93,6 @@ export function isWellFormedCib(text: string): boolean {
  */
 export const parseCibConfiguration = (cibXml: string): Element =>
   getChildElements(parseCib(cibXml), 'configuration')[0] ?? new XmlElement('configuration');
-
-/** Lists an element and all its descendants, in document order. */
-export const listSelfAndDescendants = (item: Element): readonly Element[] => [
-  item,
-  ...getChildElements(item).flatMap(listSelfAndDescendants),
-];
 
 /**
  * Returns a CIB's values by nvpair ID. Cluster properties are also indexed by name, for `getClusterProperty`.

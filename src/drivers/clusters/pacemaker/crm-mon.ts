@@ -2,13 +2,19 @@ import { type BasicChange, type Change, command, wait } from '../../../model/cha
 import { LabError } from '../../../model/errors.ts';
 import type { Host, HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
-import { getChildElements, findElement, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
+import {
+  getChildElements,
+  findElement,
+  type Element,
+  parseXml,
+  XmlElement,
+  listSelfAndDescendants,
+} from '../../../formats/xml.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
 import { poll } from '../../../util/poll.ts';
 import { task } from '../../../steps/task.ts';
 import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
 import { findElementsByTag } from './cib-attributes.ts';
-import { listSelfAndDescendants } from './cib.ts';
 import {
   type DegradedInstance,
   getHistoryKey,

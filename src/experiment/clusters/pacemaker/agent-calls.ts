@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { basename, resolve } from 'node:path/posix';
 import { sh } from '../../../model/sh.ts';
 import type { OcfAction, AgentInvocation, ResourceAgent } from '../inspection.ts';
-import { listActionsOn, type PlannedAction } from './planned-actions.ts';
+import { listActionsForNode, type PlannedAction } from './planned-actions.ts';
 import initAction from './init-action.sh';
 import unitAction from './unit-action.sh';
 import { toFullUnitName } from '../../../drivers/clusters/units.ts';
@@ -20,7 +20,7 @@ export const isPromotedMonitor = ({ meta }: PlannedAction): boolean =>
 
 /** Lists the recurring monitors of a primitive while it runs. */
 export const listRunningMonitors = (actions: readonly PlannedAction[], guest?: string): readonly PlannedAction[] =>
-  listActionsOn(
+  listActionsForNode(
     actions.filter(({ meta }) => meta.get('role')?.toLowerCase() !== 'stopped'),
     'monitor',
     guest,
@@ -31,8 +31,8 @@ function selectAction(actions: readonly PlannedAction[], action: OcfAction, gues
   const monitors = listRunningMonitors(actions, guest).toSorted(
     (a, b) => Number(isPromotedMonitor(a)) - Number(isPromotedMonitor(b)),
   );
-  const [planned] = action === 'monitor' ? monitors : listActionsOn(actions, action, guest);
-  return assertDefined(planned ?? listActionsOn(actions, 'probe', guest)[0] ?? actions[0], 'an action');
+  const [planned] = action === 'monitor' ? monitors : listActionsForNode(actions, action, guest);
+  return assertDefined(planned ?? listActionsForNode(actions, 'probe', guest)[0] ?? actions[0], 'an action');
 }
 
 /**

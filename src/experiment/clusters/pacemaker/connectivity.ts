@@ -1,6 +1,6 @@
 import { findElementsByTag, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
 import type { Element } from '../../../formats/xml.ts';
-import { listActionsOn } from './planned-actions.ts';
+import { listActionsForNode } from './planned-actions.ts';
 import type { ClusterWithMeta } from './resource-meta.ts';
 import { listActionsOf } from './resources.ts';
 
@@ -11,7 +11,7 @@ import { listActionsOf } from './resources.ts';
  */
 export function describeNetworkMonitorRisk(cluster: ClusterWithMeta, primitive: Element): string | undefined {
   const { cib } = cluster;
-  const [action] = listActionsOn(listActionsOf(cluster, primitive), 'start');
+  const [action] = listActionsForNode(listActionsOf(cluster, primitive), 'start');
   if (action?.type !== 'ping' && action?.type !== 'ethmonitor') return undefined;
   const { resource: id, type, parameters } = action;
   const name =

@@ -1,6 +1,13 @@
 import { findElementsByTag, getElementId, parseCibScore } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
-import { listSelfAndDescendants, parseCibNodeNames } from '../../../drivers/clusters/pacemaker/cib.ts';
-import { getChildElements, findElement, type Element, renderXmlElement, parseXml } from '../../../formats/xml.ts';
+import { parseCibNodeNames } from '../../../drivers/clusters/pacemaker/cib.ts';
+import {
+  getChildElements,
+  findElement,
+  type Element,
+  renderXmlElement,
+  parseXml,
+  listSelfAndDescendants,
+} from '../../../formats/xml.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import { getElementIdOrName, getParentElement, type RemovableCibSetting } from './scheduler.ts';
 import { isSequentialSet } from './constraint-pairs.ts';

@@ -136,7 +136,7 @@ export async function readPlannedActions(host: Host, cib: string, nodes: readonl
  * Lists a primitive's actions of one kind on a node, one for each interval. An action that was planned only on other
  * nodes stands in for the one on this node.
  */
-export function listActionsOn(
+export function listActionsForNode(
   actions: readonly PlannedAction[],
   name: string,
   node?: string,

@@ -3,7 +3,7 @@ import { getChildElements, findElement, type Element, parseXml } from '../../../
 import { LabError } from '../../../model/errors.ts';
 import type { PrimitiveResource, TopLevelResource } from '../inspection.ts';
 import { buildResourceAgent, isPromotedMonitor, listRunningMonitors } from './agent-calls.ts';
-import { listActionsOn, type PlannedAction, type PlannedActions, readPlannedActions } from './planned-actions.ts';
+import { listActionsForNode, type PlannedAction, type PlannedActions, readPlannedActions } from './planned-actions.ts';
 import { type ConstraintPair, listConstraintPairs, listResourceSets, listSetMemberIds } from './constraint-pairs.ts';
 import { crmMonArgv } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { stripCloneSuffix } from '../../../drivers/clusters/pacemaker/cluster/settings.ts';
@@ -86,7 +86,7 @@ function buildPrimitive(cluster: CibWithStatus, primitive: Element, isPromotable
     agent: buildResourceAgent(actions, cluster.cib.attributes.crm_feature_set ?? ''),
     monitorMs: monitors.length > 0 ? Math.min(...monitors.map(({ intervalMs }) => intervalMs)) : undefined,
     defaultTimeoutActions: ['start', 'stop', 'promote', 'demote'].filter((name) =>
-      listActionsOn(actions, name).some(({ hasLabTimeout }) => hasLabTimeout),
+      listActionsForNode(actions, name).some(({ hasLabTimeout }) => hasLabTimeout),
     ),
     threshold: findThreshold(cluster, id),
   };

@@ -25,7 +25,7 @@ import {
   listActionsOf,
 } from './resources.ts';
 import { listRunningMonitors } from './agent-calls.ts';
-import { listActionsOn } from './planned-actions.ts';
+import { listActionsForNode } from './planned-actions.ts';
 import { type ClusterWithMeta, type MetaName, readResourceMeta } from './resource-meta.ts';
 
 /*
@@ -162,7 +162,7 @@ function findPrimitiveRisks(
   const { monitorMs } = resource.primitives.find((member) => member.id === id) ?? {};
   const meta = { get: (name: MetaName) => cluster.getMeta(id, name) };
   const actions = listActionsOf(cluster, primitive);
-  const onFail = (name: string) => listActionsOn(actions, name)[0]?.meta.get('on_fail')?.toLowerCase() ?? '';
+  const onFail = (name: string) => listActionsForNode(actions, name)[0]?.meta.get('on_fail')?.toLowerCase() ?? '';
   const timeoutMs = Math.min(...listRunningMonitors(actions).map((action) => action.timeoutMs));
   const monitor = resource.isPromotable ? 'monitor operation for the Promoted role' : 'monitor operation';
   const networkRisk = describeNetworkMonitorRisk(cluster, primitive);

@@ -1,9 +1,16 @@
-import { getChildElements, findElement, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
+import {
+  getChildElements,
+  findElement,
+  type Element,
+  parseXml,
+  XmlElement,
+  listSelfAndDescendants,
+} from '../../../formats/xml.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { TopLevelResource } from '../inspection.ts';
-import { readCib, listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
+import { readCib } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { type PacemakerState, parseSimulatedState } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { listGuestsWhereActive } from '../instances.ts';
 import simulateScript from './simulate.sh';

@@ -1,7 +1,6 @@
 import { findElementsByTag, getElementId, resolveIdRef } from '../../../drivers/clusters/pacemaker/cib-attributes.ts';
-import { listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { parseFenceDevice } from '../../../drivers/clusters/pacemaker/fencing/user-devices.ts';
-import { type Element, findElement, getChildElements, parseXml } from '../../../formats/xml.ts';
+import { type Element, findElement, getChildElements, parseXml, listSelfAndDescendants } from '../../../formats/xml.ts';
 import { followResourceLinks, listConstraintPairs } from './constraint-pairs.ts';
 import { listRemovableSettings, type RemovableCibSetting } from './scheduler.ts';
 import { listConstrainedIds } from '../../../drivers/clusters/pacemaker/resource-file/links.ts';

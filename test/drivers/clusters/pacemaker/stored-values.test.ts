@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { listSelfAndDescendants, planCibUpdate } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
+import { planCibUpdate } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
 import {
   describeAlteredValues,
   restoreNonAsciiCharacters,
 } from '../../../../src/drivers/clusters/pacemaker/resource-file/stored-values.ts';
-import { parseXml } from '../../../../src/formats/xml.ts';
+import { parseXml, listSelfAndDescendants } from '../../../../src/formats/xml.ts';
 import { decodeText, type FileChange } from '../../../../src/model/change.ts';
 
 const render = (value: string) =>

@@ -1,5 +1,6 @@
 import { type Element, findElement, getChildElements } from '../../../../formats/xml.ts';
-import { describeIgnoredName, isNameIgnored, listPropertyNames, toPortableName } from './property-names.ts';
+import { parseCibScore, resolveIdRef } from '../cib-attributes.ts';
+import { describeIgnoredProperty, isPropertyIgnored, listPropertyNames, toPortableName } from './property-names.ts';
 
 /* Reads the cluster properties of a `<configuration>` with Pacemaker's precedence (Pacemaker Explained). */
 
@@ -16,23 +17,12 @@ export interface ClusterProperty {
   readonly isConditional: boolean;
 }
 
-function findById(item: Element, id: string): Element | undefined {
-  if (item.attributes.id === id) return item;
-  return getChildElements(item)
-    .values()
-    .map((child) => findById(child, id))
-    .find((found) => found !== undefined);
-}
-
-const getPriority = ({ attributes: { id, score = '0' } }: Element): number =>
-  id === bootstrapSetId ? Number.MAX_SAFE_INTEGER : Number(score.replace('INFINITY', '1000000')) || 0;
+const getPriority = ({ attributes: { id, score } }: Element): number =>
+  id === bootstrapSetId ? Number.MAX_SAFE_INTEGER : parseCibScore(score);
 
 /** Lists every pair in the property sets, in the order in which Pacemaker reads them. */
 export function listPropertyPairs(configuration: Element | undefined): readonly ClusterProperty[] {
-  const resolve = (item: Element) => {
-    const reference = item.attributes['id-ref'];
-    return (configuration && reference && findById(configuration, reference)) || item;
-  };
+  const resolve = (item: Element) => resolveIdRef(configuration, item);
   const sets = getChildElements(findElement(configuration, 'crm_config'), 'cluster_property_set').map(resolve);
   return sets
     .toSorted((a, b) => getPriority(b) - getPriority(a))
@@ -56,7 +46,7 @@ export function describeIgnoredProperties(configuration: Element | undefined): r
   const release = getPacemakerRelease(configuration);
   const names = new Set(listPropertyPairs(configuration).map(({ name }) => name));
   return [...names].flatMap((name) =>
-    release && isNameIgnored(name, release) ? describeIgnoredName(name, release) : [],
+    release && isPropertyIgnored(name, release) ? describeIgnoredProperty(name, release) : [],
   );
 }
 
@@ -66,7 +56,7 @@ export function getEffectiveProperties(configuration: Element | undefined): Read
   const byName = new Map<string, ClusterProperty>();
   for (const property of listPropertyPairs(configuration)) {
     if (property.value.toLowerCase() === '#default') byName.delete(property.name);
-    else if (!isNameIgnored(property.name, release)) byName.getOrInsert(property.name, property);
+    else if (!isPropertyIgnored(property.name, release)) byName.getOrInsert(property.name, property);
   }
   const isOverridden = (name: string) => listPropertyNames(name).find((other) => byName.has(other)) !== name;
   return new Map(

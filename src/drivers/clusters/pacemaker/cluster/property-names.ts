@@ -79,7 +79,7 @@ const isBefore = (release: string, other: string) => release.localeCompare(other
  * Whether this Pacemaker release ignores a cluster property that other releases support.
  * @param release - such as `2.1.5`; an unknown release is assumed to read every name
  */
-export function isNameIgnored(name: string, release: string | undefined): boolean {
+export function isPropertyIgnored(name: string, release: string | undefined): boolean {
   const { releases } = unportableNames.get(name) ?? {};
   if (releases === undefined || release === undefined) return false;
   return !releases.some(
@@ -88,7 +88,7 @@ export function isNameIgnored(name: string, release: string | undefined): boolea
 }
 
 /** Explains that a release ignores a name, and what it reads instead. */
-export function describeIgnoredName(name: string, release: string): string {
+export function describeIgnoredProperty(name: string, release: string): string {
   const { portable, releases = [] } = unportableNames.get(name) ?? {};
   const problem = `Pacemaker ${release} ignores ${name}`;
   if (portable !== undefined) return `${problem}; use ${portable}`;

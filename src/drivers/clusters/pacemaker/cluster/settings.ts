@@ -1,6 +1,5 @@
-import { getChildElements, findElement, type Element } from '../../../../formats/xml.ts';
+import { getChildElements, findElement, type Element, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import type { ClusterView, DisablingSetting } from '../../view.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { listPropertyNames } from './property-names.ts';
 
 /** What a cluster's configuration allows, as interpreted by Pacemaker. */

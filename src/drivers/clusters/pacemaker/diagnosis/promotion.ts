@@ -1,5 +1,4 @@
-import { type Element, findElement } from '../../../../formats/xml.ts';
-import { listSelfAndDescendants } from '../cib.ts';
+import { type Element, findElement, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { stripCloneSuffix } from '../cluster/settings.ts';
 
 /*

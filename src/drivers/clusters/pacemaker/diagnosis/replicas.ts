@@ -1,10 +1,9 @@
 import type { Lab } from '../../../../config/lab.ts';
-import { type Element, findElement, getChildElements } from '../../../../formats/xml.ts';
+import { type Element, findElement, getChildElements, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import { createCommandFix } from '../../../checks/check.ts';
 import type { ClusterProblem } from '../../problems.ts';
 import { findElementsByTag, getElementId, parseCibScore } from '../cib-attributes.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { listUniqueResourceIds } from '../cluster/settings.ts';
 import { isWithinGracePeriod, listPromotableClones } from './promotion.ts';
 

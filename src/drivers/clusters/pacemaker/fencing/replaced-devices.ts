@@ -1,9 +1,8 @@
 import type { Lab } from '../../../../config/lab.ts';
-import type { Element } from '../../../../formats/xml.ts';
+import { type Element, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
 import type { UnfenceableNode } from '../../cluster-driver.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { type UserFenceDevice, parseFenceDevice, listFenceTargets, isDeviceReplaced } from './user-devices.ts';
 
 /** What is reported about the fence devices that lab replaced. Contains no addresses or passwords. */

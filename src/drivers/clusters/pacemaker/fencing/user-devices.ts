@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getChildElements, type Element, XmlElement } from '../../../../formats/xml.ts';
+import { getChildElements, type Element, XmlElement, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { getHostAddressOrDefault, type Guest, type Lab, scopeLabToHost } from '../../../../config/lab.ts';
 import {
   findFenceOptionAddress,
@@ -9,7 +9,7 @@ import {
 } from '../../../../config/fence-options.ts';
 import { listGuestNics } from '../../../../config/networks.ts';
 import type { FenceAgentOptions, FenceAgent } from '../../../fencing/fencing-driver.ts';
-import { renderPrimitive, listSelfAndDescendants } from '../cib.ts';
+import { renderPrimitive } from '../cib.ts';
 import { getFenceOperationTimeouts } from './delay.ts';
 import { isSameNodeName, listHostEntries } from './host-lists.ts';
 import type { Hint } from '../../../../model/hint.ts';

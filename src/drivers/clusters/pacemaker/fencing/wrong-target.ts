@@ -3,10 +3,9 @@ import type { Problem } from '../../../checks/check.ts';
 import { quoteArgv } from '../../../../model/quote.ts';
 import { joinWithAnd } from '../../../../util/text.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { findHostMapEntry, isSameNodeName, parseHostMap, renderHostMap } from './host-lists.ts';
 import { type UserFenceDevice, parseFenceDevice } from './user-devices.ts';
-import type { Element } from '../../../../formats/xml.ts';
+import { type Element, listSelfAndDescendants } from '../../../../formats/xml.ts';
 
 /*
  * The fencer lists every device that claims to cover a node, without knowing which machine it would actually power

@@ -1,7 +1,6 @@
-import { type Element, getChildElements } from '../../../../formats/xml.ts';
+import { type Element, getChildElements, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { InvalidInputError } from '../../../../model/errors.ts';
 import { createLocator } from '../../../../util/locator.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { listReferences } from './links.ts';
 import { parseUserConfiguration } from './user-configuration.ts';
 

@@ -1,6 +1,11 @@
-import { type Element, getChildElements, XmlElement, findElement } from '../../../../formats/xml.ts';
+import {
+  type Element,
+  getChildElements,
+  XmlElement,
+  findElement,
+  listSelfAndDescendants,
+} from '../../../../formats/xml.ts';
 import { findElementsByTag, getElementId, resolveIdRef } from '../cib-attributes.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { compilePosixRegex } from '../../../../formats/posix-regex.ts';
 
 /* How the resources in a CIB's `<configuration>` refer to each other. */

@@ -1,5 +1,5 @@
 import { getChildElements, type Element, XmlElement } from '../../../../formats/xml.ts';
-import { isNameIgnored, toPortableName } from '../cluster/property-names.ts';
+import { isPropertyIgnored, toPortableName } from '../cluster/property-names.ts';
 
 const getParent = ({ parent }: Element) => (parent instanceof XmlElement ? parent : undefined);
 
@@ -15,7 +15,7 @@ function getSettingKey(pair: Element, release: string | undefined): string | und
     return undefined;
   // A score does not help a property set, because Pacemaker always reads cib-bootstrap-options first.
   if (set.attributes.score !== undefined && set.name !== 'cluster_property_set') return undefined;
-  const hasSynonyms = set.name === 'cluster_property_set' && release !== undefined && !isNameIgnored(name, release);
+  const hasSynonyms = set.name === 'cluster_property_set' && release !== undefined && !isPropertyIgnored(name, release);
   const setting = hasSynonyms ? toPortableName(name) : name;
   return [owner.name, owner.attributes.uname ?? owner.attributes.id, set.name, setting].join('/');
 }

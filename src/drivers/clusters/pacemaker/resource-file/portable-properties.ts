@@ -4,8 +4,8 @@ import { createLocator } from '../../../../util/locator.ts';
 import { parseCibConfiguration } from '../cib.ts';
 import { type ClusterProperty, getPacemakerRelease, listPropertyPairs } from '../cluster/properties.ts';
 import {
-  describeIgnoredName,
-  isNameIgnored,
+  describeIgnoredProperty,
+  isPropertyIgnored,
   listPropertyNames,
   toPortableName,
   toPortableValue,
@@ -90,12 +90,12 @@ export function assertPropertiesAreRead(desired: string, cib: string, text: stri
   if (release === undefined) return;
   const names = listPropertyPairs(parseXml(desired, 'configuration', file)).map(({ name }) => name);
   const diagnostics = [...new Set(names)]
-    .filter((name) => isNameIgnored(name, release))
+    .filter((name) => isPropertyIgnored(name, release))
     .map((name) => {
       const offset = blankResourceFileComments(text).indexOf(name);
       return {
         place: offset < 0 ? { file } : { file, line: createLocator(text, file)(offset).line },
-        message: `the guests' ${describeIgnoredName(name, release)}`,
+        message: `the guests' ${describeIgnoredProperty(name, release)}`,
         hint: 'remove this property, or set image in lab.yaml to one whose Pacemaker supports it',
       };
     });

@@ -1,7 +1,6 @@
-import { type Element, getChildElements } from '../../../../formats/xml.ts';
+import { type Element, getChildElements, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { type Diagnostic, InvalidInputError, type SourceLocation } from '../../../../model/errors.ts';
 import { createLocator } from '../../../../util/locator.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { isPropertyCommand, listCommandLines } from './script.ts';
 
 /*

@@ -1,10 +1,9 @@
-import { type Element, parseXml, XmlElement } from '../../../../formats/xml.ts';
+import { type Element, parseXml, XmlElement, listSelfAndDescendants } from '../../../../formats/xml.ts';
 import { type Diagnostic, getLocationAtOffset, InvalidInputError } from '../../../../model/errors.ts';
 import type { HostReader } from '../../../../model/host.ts';
 import { createLocator } from '../../../../util/locator.ts';
 import { quoteShellWord } from '../../../../model/quote.ts';
 import { getElementId } from '../cib-attributes.ts';
-import { listSelfAndDescendants } from '../cib.ts';
 import { advise, labSsh, verbatim, type Hint } from '../../../../model/hint.ts';
 
 /* Pacemaker validates the merged CIB. These functions report its objections at their place in the user's file. */

@@ -1,6 +1,12 @@
 import { hash } from 'node:crypto';
 import { basename } from 'node:path';
-import { getChildElements, type Element, renderXmlElement, parseXml } from '../../../../formats/xml.ts';
+import {
+  getChildElements,
+  type Element,
+  renderXmlElement,
+  parseXml,
+  listSelfAndDescendants,
+} from '../../../../formats/xml.ts';
 import { getPrimaryGuest, type Lab } from '../../../../config/lab.ts';
 import { wrapUserProgramArgv } from '../../../../util/user-program.ts';
 import { type Change, decodeText } from '../../../../model/change.ts';
@@ -11,7 +17,7 @@ import { createLocator } from '../../../../util/locator.ts';
 import { sh } from '../../../../model/sh.ts';
 import type { IsolatedCommandRunner } from '../../../../model/step.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
-import { initialCibFile, parseCibConfiguration, mergeCibConfigurations, listSelfAndDescendants } from '../cib.ts';
+import { initialCibFile, parseCibConfiguration, mergeCibConfigurations } from '../cib.ts';
 import { detectResourceFileFormat, assertHasCommands, assertIsScript } from './format.ts';
 import { describeTranslations, translateScriptProperties } from './portable-properties.ts';
 import { assertNoRemovedProperties } from './removed-properties.ts';

@@ -1,3 +1,4 @@
+import { listSelfAndDescendants } from '../../../../formats/xml.ts';
 import type { Lab } from '../../../../config/lab.ts';
 import { placeholderChange, noticeChange, wait } from '../../../../model/change.ts';
 import { NotReadyError } from '../../../../model/errors.ts';
@@ -5,14 +6,7 @@ import type { HostReaders, Task } from '../../../../model/step.ts';
 import { stepIds } from '../../../../model/ids.ts';
 import { task } from '../../../../steps/task.ts';
 import { describeBarredPlacement } from '../../view.ts';
-import {
-  initialCibFile,
-  parseCibConfiguration,
-  listManagedElementKeys,
-  readCib,
-  readCibFile,
-  listSelfAndDescendants,
-} from '../cib.ts';
+import { initialCibFile, parseCibConfiguration, listManagedElementKeys, readCib, readCibFile } from '../cib.ts';
 import {
   type PacemakerState,
   readPacemakerState,

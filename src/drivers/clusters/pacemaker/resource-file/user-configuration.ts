@@ -1,10 +1,16 @@
-import { getChildElements, type Element, renderXmlElement, parseXml } from '../../../../formats/xml.ts';
+import {
+  getChildElements,
+  type Element,
+  renderXmlElement,
+  parseXml,
+  listSelfAndDescendants,
+} from '../../../../formats/xml.ts';
 import type { Lab } from '../../../../config/lab.ts';
 import { assertDefined } from '../../../../util/assert-defined.ts';
 import { createLocator } from '../../../../util/locator.ts';
 import { InvalidInputError, type Diagnostic, getLocationAtOffset } from '../../../../model/errors.ts';
 import type { FenceAgent } from '../../../fencing/fencing-driver.ts';
-import { mergeCibConfigurations, listManagedElementKeys, isCibFalse, listSelfAndDescendants } from '../cib.ts';
+import { mergeCibConfigurations, listManagedElementKeys, isCibFalse } from '../cib.ts';
 import { getExtendedDcDeadtime, initialDcDeadtime } from '../cluster/large-cluster.ts';
 import {
   parseFenceDevice,
