@@ -34,7 +34,12 @@ test("only the listed source files modify the user's machine directly", () => {
       'experiment/random-faults/random-faults',
       // These write only to lab's state directory.
       ...['places/sandbox/prune', 'api/preflight/outside-files', 'engine/journal', 'hosts/ssh', 'labs/registry'],
-      ...['experiment/run/recording', 'experiment/programs/test-environment', 'labs/last-suite'],
+      ...[
+        'experiment/run/recording',
+        'experiment/programs/call-log',
+        'experiment/programs/test-environment',
+        'labs/last-suite',
+      ],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

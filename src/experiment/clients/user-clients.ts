@@ -12,6 +12,9 @@ import {
 } from './start-clients.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 
+/** How much of the end of each output stream is searched for the reason of a failure. */
+const maxErrorCharacters = 20_000;
+
 /**
  * Starts the user's programs as clients.
  * @param log - receives the start and the end of each request
@@ -29,12 +32,12 @@ export function startUserClients(
   const sendRequest: ClientRequestSender = async (number) => {
     const argv =
       number === undefined ? wrap([resolve(read)]) : wrap([resolve(assertDefined(write, 'a writer')), String(number)]);
-    const lines: string[] = [];
-    const onLine = (line: string) => void lines.push(line);
-    const { failure, lastLine, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal, onLine);
+    const { failure, lastLine, stdout, stderr } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal);
+    // Warnings on stderr are no part of a response.
     if (failure === undefined) return { answered: true, message: stdout };
     // The last line is often only advice, such as psql's "Is the server running on that host?".
-    const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
+    const ends = [stdout, stderr].map((text) => text.slice(-maxErrorCharacters)).join('\n');
+    const error = lastLine && (findAgentErrorLines(ends).at(-1) ?? lastLine);
     return { answered: false, message: error ?? failure };
   };
   const programs = { read: relative('', read), write: write && relative('', write) };

@@ -22,8 +22,8 @@ interface ProgramResult {
   readonly failure?: string;
   /** The last line of output, if the program exited with an error. */
   readonly lastLine?: string;
-  /** Excludes stderr because warnings are not part of a client's response. */
   readonly stdout: string;
+  readonly stderr: string;
 }
 
 /** How many leading and trailing lines of output a report shows, and how many characters per line. */
@@ -68,13 +68,12 @@ export async function runUserProgram(
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
   assertNotInterrupted({ signal });
   flushLines?.();
-  const { stdout } = output;
-  if (child.pid === undefined) return { stdout, failure: `failed to start: ${originalMessage}` };
-  if (length > maxUserProgramOutputBytes) return { stdout, failure: outputLimitMessage };
-  if (code === 0) return { stdout };
-  if (timeout.aborted) return { stdout, failure: `timed out after ${formatElapsed(timeoutMs)}` };
-  if (code === undefined) return { stdout, failure: `killed by ${String(fatalSignal)}` };
-  return { stdout, failure: `exit code ${code}`, lastLine: findLastLine(output[lastWritten]) };
+  if (child.pid === undefined) return { ...output, failure: `failed to start: ${originalMessage}` };
+  if (length > maxUserProgramOutputBytes) return { ...output, failure: outputLimitMessage };
+  if (code === 0) return output;
+  if (timeout.aborted) return { ...output, failure: `timed out after ${formatElapsed(timeoutMs)}` };
+  if (code === undefined) return { ...output, failure: `killed by ${String(fatalSignal)}` };
+  return { ...output, failure: `exit code ${code}`, lastLine: findLastLine(output[lastWritten]) };
 }
 
 /** Returns the last line that is not blank, if there is one. */

@@ -92,6 +92,7 @@ test.for<[string, Request[], [number, number][]]>([
   [
     'is not kept going by slow responses',
     [
+      [-200, -100, '.'],
       [0, 1500, '.'],
       [1500, 3000, '.'],
     ],
