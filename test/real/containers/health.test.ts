@@ -217,7 +217,7 @@ test('replicas: lab up waits for one that can take over, and the commands agree 
   expect(await run('lab up --yes')).toMatchObject({ code: 1, output: expect.stringContaining(message) as string });
 
   expect(Date.now() - startedAt).toBeGreaterThan(60_000);
-  expect(await readStatus()).toMatch(/the cluster is not healthy[^]*cluster\.accept/);
+  expect(await readStatus()).toMatch(/cluster\.accept\nthe cluster is not healthy/);
   expect(await run('lab wait --within 3s')).toMatchObject({ code: 1 });
 
   const labFile = files['lab.yaml'] ?? '';
