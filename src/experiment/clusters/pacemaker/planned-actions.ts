@@ -52,6 +52,10 @@ function buildUnhinderedCib(cib: string, preferredNode: string | undefined): str
     for (const set of findElementsByTag(section, 'meta_attributes'))
       trial.unset(set, (name) => ['target-role', 'is-managed', 'maintenance'].includes(name));
   trial.unsetNodeAttributes((name) => name === 'standby' || name === 'maintenance');
+  // Only OCF agents can be unique. Pacemaker 2.1.5 ignores the setting for just a part of a mixed group, and crashes.
+  for (const clone of getChildElements(resources, 'clone'))
+    if (findElementsByTag(clone, 'primitive').some(({ attributes }) => (attributes.class ?? 'ocf') !== 'ocf'))
+      trial.unset(clone, (name) => name === 'globally-unique');
 
   const constraints = trial.getSection('constraints');
   for (const constraint of getChildElements(constraints)) {

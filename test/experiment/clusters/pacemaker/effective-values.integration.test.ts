@@ -192,3 +192,14 @@ test.for<[string, string, string, string[]]>([
 
   expect(await readRisks()).toEqual(expected.map((text) => expect.stringContaining(text) as string));
 });
+
+test('a unique clone of a group with an init script does not crash the scheduler', async () => {
+  const members = `${dummyXml('one')}${dummyXml('two')}<primitive id="script" class="lsb" type="cron"/>`;
+  const clone = `<clone id="c">${metaXml('globally-unique=true clone-max=2')}<group id="g">${members}</group></clone>`;
+  // The crash needs the second instance to run on the last node.
+  const ballast = `<clone id="ballast">${metaXml('clone-max=2')}${dummyXml('weight')}</clone>`;
+
+  const { resources } = await readCluster({ resources: ballast + clone });
+
+  expect(resources.map(({ skipReason }) => skipReason)).toEqual([undefined, undefined]);
+});
