@@ -264,7 +264,7 @@ const failureCases: readonly (readonly [string, string, (world: TestWorld) => un
         'molly',
         'cibadmin --modify --allow-create -o crm_config --xml-pipe',
         '<crm_config><cluster_property_set id="cib-bootstrap-options">' +
-          '<nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>' +
+          '<nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="no"/>' +
           '</cluster_property_set></crm_config>',
       ),
   ],

@@ -87,6 +87,11 @@ export class Cib {
     return this.findPropertyPairs(name)[0]?.attributes.value;
   }
 
+  /** Whether stonith-enabled is on, in any of the spellings that Pacemaker accepts. */
+  get isFencingEnabled(): boolean {
+    return !/^(false|off|no|n|0)$/i.test(this.property('stonith-enabled') ?? 'true');
+  }
+
   /** Updates a cluster property where it is defined, or else adds it to the default property set. */
   setProperty(name: string, value: string): void {
     this.#unshare();

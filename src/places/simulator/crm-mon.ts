@@ -60,7 +60,7 @@ export function renderCrmMonXml(cluster: PacemakerCluster): string {
     ${currentDc}
     <nodes_configured number="${cluster.nodes.length}"/>
     <resources_configured number="${resources.length}" disabled="0" blocked="0"/>
-    <cluster_options stonith-enabled="${cluster.cib.property('stonith-enabled') ?? 'true'}" symmetric-cluster="true" \
+    <cluster_options stonith-enabled="${String(cluster.cib.isFencingEnabled)}" symmetric-cluster="true" \
 no-quorum-policy="${cluster.cib.property('no-quorum-policy') ?? 'stop'}" maintenance-mode="false"/>
   </summary>
   <nodes>

@@ -112,7 +112,7 @@ export class PacemakerCluster {
     const hasPackages = isPackageInstalled(node.tree, 'psmisc') && isPackageInstalled(node.tree, 'dlm-controld');
     // A running lock manager stays up while the cluster applies a configuration change.
     const started = this.isSettled || node.running?.mounts !== undefined;
-    return this.quorate && started && hasPackages && this.cib.property('stonith-enabled') !== 'false';
+    return this.quorate && started && hasPackages && this.cib.isFencingEnabled;
   }
 
   /** Lists the cloned filesystems that a node should mount. They require the lock manager on that node. */
@@ -177,7 +177,7 @@ export function fenceLostNode(world: SimulatedWorld, lost: RunningDomain): boole
     if (survivor.running === lost) continue;
     const cluster = findPacemakerCluster(world, survivor);
     const target = cluster?.nodes.find(({ id }) => id === lost.services.corosync?.ring?.id);
-    if (!cluster || !target || !cluster.quorate || cluster.cib.property('stonith-enabled') === 'false') continue;
+    if (!cluster || !target || !cluster.quorate || !cluster.cib.isFencingEnabled) continue;
     const device = findFencingNode(cluster, target.name);
     if (device === undefined) continue;
     logFenceOperation(world, survivor.name, 'reboot', target.name, device);
@@ -196,8 +196,7 @@ export function resolveFenceRace(
   machines: readonly SimulatedMachine[],
 ): readonly SimulatedMachine[] {
   const clusters = machines.flatMap((machine) => findPacemakerCluster(world, machine) ?? []);
-  if (clusters.length !== 2 || clusters.some((cluster) => cluster.cib.property('stonith-enabled') === 'false'))
-    return [];
+  if (clusters.length !== 2 || clusters.some((cluster) => !cluster.cib.isFencingEnabled)) return [];
   const getFenceDelay = (cluster: PacemakerCluster) => {
     const device = cluster.cib
       .findAll('primitive')
