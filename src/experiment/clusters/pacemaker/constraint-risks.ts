@@ -10,7 +10,8 @@ import {
   listResourceSets,
   listSetMemberIds,
 } from './constraint-pairs.ts';
-import { type CibWithStatus, listConstraintsByKind } from './resources.ts';
+import { type CibWithStatus } from './resources.ts';
+import { listConstraintsByKind } from './resource-links.ts';
 import type { ClusterWithMeta } from './resource-meta.ts';
 
 const isInterleaved = ({ getMeta }: ClusterWithMeta, { id }: TopLevelResource): boolean =>
@@ -22,7 +23,7 @@ const findOwner = (resources: readonly TopLevelResource[], id?: string) =>
 
 /** Lists the pairs of top-level resources that constraints of one kind relate, with resource sets expanded. */
 const listDependencies = (cluster: CibWithStatus, resources: readonly TopLevelResource[], kind: string) =>
-  listConstraintsByKind(cluster, kind).flatMap(({ constraint, resources: mentioned }) =>
+  listConstraintsByKind(cluster.cib, kind).flatMap(({ constraint, resources: mentioned }) =>
     listConstraintPairs(cluster.cib, constraint).flatMap((attributes) => {
       const primary = findOwner(resources, attributes.first ?? attributes['with-rsc']);
       const dependent = findOwner(resources, attributes.then ?? attributes.rsc);
@@ -68,7 +69,7 @@ function findIneffectiveColocations(
   resources: readonly TopLevelResource[],
 ): readonly ConfigRisk[] {
   const colocations = listColocations(cluster, resources);
-  return listConstraintsByKind(cluster, 'rsc_colocation').flatMap(({ constraint }): readonly ConfigRisk[] => {
+  return listConstraintsByKind(cluster.cib, 'rsc_colocation').flatMap(({ constraint }): readonly ConfigRisk[] => {
     const [set, otherSet] = listResourceSets(cluster.cib, constraint);
     if (!set || otherSet || isSequentialSet(set)) return [];
     const ids = listSetMemberIds(cluster.cib, set);

@@ -15,15 +15,8 @@ import { describeNetworkMonitorRisk } from './connectivity.ts';
 import { findConstraintRisks } from './constraint-risks.ts';
 import { stripDelayNodeNames } from '../../../drivers/clusters/pacemaker/fencing/delay.ts';
 import { readExternalStartRisks } from './outside-starts.ts';
-import {
-  type CibWithStatus,
-  listConstraintsByKind,
-  listMemberNodeNames,
-  readCibWithStatus,
-  listUserResources,
-  listTopLevelResourceElements,
-  listActionsOf,
-} from './resources.ts';
+import { type CibWithStatus, readCibWithStatus, listUserResources, listActionsOf } from './resources.ts';
+import { listConstraintsByKind, listMemberNodeNames, listTopLevelResourceElements } from './resource-links.ts';
 import { listRunningMonitors } from './agent-calls.ts';
 import { listActionsForNode } from './planned-actions.ts';
 import { type ClusterWithMeta, type MetaName, readResourceMeta } from './resource-meta.ts';
@@ -122,7 +115,7 @@ function findClusterRisks(
   { cluster: corosync }: Pick<Lab, 'cluster'>,
 ): readonly PossibleRisk[] {
   const { cib, state } = cluster;
-  const nodes = listMemberNodeNames(cluster).length;
+  const nodes = listMemberNodeNames(cluster.state).length;
   const fences = !isCibFalse(getPropertyValue(cluster, 'stonith-enabled'));
   const standbyNodes = getChildElements(findElement(state, 'nodes'), 'node').filter(
     ({ attributes }) => attributes.standby === 'true',
@@ -221,7 +214,7 @@ function findLocationRisks(
     (sum, item) => sum + parseCibScore(cluster.getMeta(item.id, 'resource-stickiness')),
     0,
   );
-  const locations = listConstraintsByKind(cluster, 'rsc_location').flatMap((item) =>
+  const locations = listConstraintsByKind(cluster.cib, 'rsc_location').flatMap((item) =>
     item.resources.includes(id) ? item.constraint : [],
   );
   const scoreOn = (node: string) =>
@@ -229,7 +222,7 @@ function findLocationRisks(
       (sum, { attributes }) => sum + (attributes.node === node ? parseCibScore(attributes.score) : 0),
       0,
     );
-  const [best = '', second] = listMemberNodeNames(cluster).toSorted((a, b) => scoreOn(b) - scoreOn(a));
+  const [best = '', second] = listMemberNodeNames(cluster.state).toSorted((a, b) => scoreOn(b) - scoreOn(a));
   const failsBack = second !== undefined && scoreOn(second) >= 0 && scoreOn(best) - scoreOn(second) > stickiness;
   return [
     ...locations.flatMap((item) =>
@@ -251,7 +244,7 @@ function findLocationRisks(
 export function findConfigRisks(cluster: ClusterWithMeta, lab: Pick<Lab, 'cluster'>): readonly ConfigRisk[] {
   const resources = listUserResources(cluster);
   const resourceRisks = resources.flatMap((resource) => {
-    const tops = listTopLevelResourceElements(cluster).filter(
+    const tops = listTopLevelResourceElements(cluster.cib).filter(
       (top) => getElementId(top) === resource.id && top.name !== 'bundle',
     );
     const risks = tops.flatMap((top) => [

@@ -45,3 +45,14 @@ test.for<[string, string | undefined]>([
 ])('the kind of %s is %s', ([type, kind]) => {
   expect(parseCibResources(primitiveXml('x', type))[0]?.primitives).toMatchObject([{ kind }]);
 });
+
+test('reads a cluster with hundreds of resources and constraints', () => {
+  const ids = Array.from({ length: 400 }, (_, n) => `vm${n}`);
+  const constraints = ids.slice(1).map((id) => colocationXml(id, 'vm0') + orderXml('vm0', id));
+
+  const [first, second] = parseCibResources(ids.map((id) => unitXml(id)).join(''), constraints.join(''));
+
+  expect(first?.orderedWith).toEqual(ids.slice(1));
+  expect(second?.colocatedWith).toEqual(['vm0']);
+  expect(second?.partners).toHaveLength(399);
+});

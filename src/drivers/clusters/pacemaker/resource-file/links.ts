@@ -33,9 +33,11 @@ const listConstraints = (configuration: Element) =>
 /** Replaces a tag by its members, and a template by the primitives that use it. Other IDs stand for themselves. */
 export function expandReference(configuration: Element | undefined, id: string): readonly string[] {
   const tag = getChildElements(findElement(configuration, 'tags'), 'tag').find((item) => getElementId(item) === id);
-  const users = findElementsByTag(findElement(configuration, 'resources'), 'primitive').filter(
-    ({ attributes }) => attributes.template === id,
-  );
+  const resources = findElement(configuration, 'resources');
+  const isTemplate = getChildElements(resources, 'template').some((item) => getElementId(item) === id);
+  const users = isTemplate
+    ? findElementsByTag(resources, 'primitive').filter(({ attributes }) => attributes.template === id)
+    : [];
   const members = [...getChildElements(tag, 'obj_ref'), ...users];
   return members.length > 0 ? members.map(getElementId) : [id];
 }
