@@ -76,7 +76,7 @@ export function assessFlapping(stream: RequestStream, conditions: FlappingCondit
     ({ to }) => faultTimes.findLast((at) => at < to),
   );
   return {
-    excessiveOutages: byFault.values().find(exceedsAllowance) ?? [],
+    excessiveOutages: [...byFault.values()].find(exceedsAllowance) ?? [],
     hasStopped: (requests.at(-1)?.to ?? 0) - (outages.at(-1)?.to ?? -Infinity) >= watchMs,
   };
 }
