@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import type { ReportLogEntry } from '../history/log-entry.ts';
 
-/* The commands of a `lab test` program, in the file $LAB_CALLS. A line has epoch seconds and a command (log-call.sh). */
+/* The commands of a `lab test` program, in $LAB_CALLS. A line has epoch seconds and a command (log-call.sh). */
 
 /** Logs a library call, in the words of its CLI equivalent. Does nothing outside `lab test`. */
 export function appendToCallLog({ LAB_CALLS: path }: NodeJS.ProcessEnv, text: string): void {

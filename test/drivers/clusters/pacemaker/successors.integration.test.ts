@@ -4,8 +4,10 @@ import { addUnscoredSuccessors } from '../../../../src/drivers/clusters/pacemake
 import { assertDefined } from '../../../../src/util/assert-defined.ts';
 import { type CibSections, createClusterInFile, dummyXml, metaXml, pairsXml } from './cluster-in-file.ts';
 
-const clone = (type: string, parameters = '') =>
-  `<clone id="c">${metaXml('promotable=true')}${dummyXml('db', pairsXml('instance_attributes', parameters), type)}</clone>`;
+function clone(type: string, parameters = ''): string {
+  const primitive = dummyXml('db', pairsXml('instance_attributes', parameters), type);
+  return `<clone id="c">${metaXml('promotable=true')}${primitive}</clone>`;
+}
 const primary = { a: 'master-db=1000' };
 const barred = (status: string) => `master-db=-INFINITY db-data-status=${status}`;
 const oneStreaming = { ...primary, b: barred('DISCONNECT'), c: barred('STREAMING|ASYNC') };
