@@ -30,7 +30,7 @@ const experimentFolders = {
   history: [],
   verdict: ['history'],
   report: ['history', 'verdict'],
-  programs: [],
+  programs: ['history'],
   clusters: ['history'],
   faults: actorBase,
   clients: actorBase,
