@@ -9,10 +9,16 @@ import { runTestChapters } from '../simulator/run-chapters.ts';
 
 /* The simulator does not run shell scripts, so the snapshot scripts run against stubs in a temporary directory. */
 
-/** Keeps each domain's state in /domains/NAME and, like libvirt, rejects invalid transitions. */
+/**
+ * Keeps each domain's state in /domains/NAME and, like libvirt, rejects invalid transitions. A state is overwritten in
+ * place, because a concurrent call may kill this one between truncating a file and writing it.
+ */
 const virsh = `shift 4; [ "$1" != -q ] || shift
 cd "$ROOT/domains"
-move() { read -r state < "$1"; case $2 in *$state*) echo "$3" > "$1" ;; *) echo "$1 is $state" >&2; exit 1 ;; esac; }
+move() {
+  read -r state < "$1"
+  case $2 in *$state*) printf '%-7s\\n' "$3" 1<> "$1" ;; *) echo "$1 is $state" >&2; exit 1 ;; esac
+}
 case "$*" in
   'list --name') grep -lE 'running|paused' *; true ;;
   'list --name --state-paused') grep -l paused *; true ;;
@@ -31,7 +37,7 @@ esac`;
 const cgroups = '/sys/fs/cgroup/system.slice/system-container.slice';
 export const getFreezerPath = (name: string) => `${cgroups}/container@${name}.service/cgroup.freeze`;
 const systemctl = `[ "$1" = freeze ] && value=1 || value=0; shift; cd "$ROOT${cgroups}"
-for unit in $*; do echo $value > "$unit/cgroup.freeze"; done`;
+for unit in $*; do echo $value 1<> "$unit/cgroup.freeze"; done`;
 
 /** Numbers the calls, which may be concurrent, and runs /calls/at-N before the Nth. */
 const countCall = `n=1; until (set -C; : > "$ROOT/calls/$n") 2> /dev/null; do n=$((n + 1)); done
