@@ -46,7 +46,7 @@ function listSubstantialOutages(stream: RequestStream, excusedUntil: number): re
 const listUptimesMs = (outages: readonly TimeSpan[]): readonly number[] =>
   outages.slice(1).map(({ from }, n) => from - (outages[n]?.to ?? from));
 
-/** What a stream's outages are judged against. All times are in epoch milliseconds. */
+/** The times that decide which outages count towards flapping. All are in epoch milliseconds. */
 interface FlappingConditions {
   /** See `listOutages`. */
   readonly excusedUntil: number;

@@ -14,7 +14,7 @@ export const listNestedResourceIds = (top: Element): readonly string[] =>
 export const listTopLevelResourceElements = (cib: Element): readonly Element[] =>
   getChildElements(findElement(cib, 'configuration', 'resources')).filter(({ name }) => name !== 'template');
 
-/** Creates a function that returns the IDs of the top-level resources that contain some IDs, in document order. */
+/** Builds a lookup from resource IDs to the IDs of their top-level resources, in document order. */
 function indexOwners(cib: Element): (ids: readonly (string | undefined)[]) => readonly string[] {
   const owners = new Map(
     listTopLevelResourceElements(cib).flatMap((top, position) => {
@@ -60,7 +60,7 @@ function indexNeighbors(groups: readonly (readonly string[])[]): ReadonlyMap<str
   return neighbors;
 }
 
-/** Creates a function that returns the top-level resources that constraints of one kind tie directly to one. */
+/** Builds a lookup from a top-level resource to its direct neighbours through constraints of this kind. */
 function indexDirectLinks(cib: Element, kind: string): (id: string) => readonly string[] {
   const listOwners = indexOwners(cib);
   const ties = listConstraintsByKind(cib, kind).flatMap(({ constraint }) => listTies(cib, constraint));
@@ -68,7 +68,7 @@ function indexDirectLinks(cib: Element, kind: string): (id: string) => readonly 
   return (id) => listOwners(neighbors.get(id) ?? []).filter((other) => other !== id);
 }
 
-/** Creates a function that returns the top-level resources that a chain of colocations keeps with one. */
+/** Builds a lookup from a top-level resource to those colocated with it, directly or transitively. */
 function indexPartners(cib: Element): (id: string) => readonly string[] {
   const colocations = listConstraintsByKind(cib, 'rsc_colocation').filter(
     ({ constraint }) => !constraint.attributes.score?.startsWith('-'),
@@ -88,7 +88,7 @@ export const listMemberNodeNames = (state: Element): readonly string[] =>
     .filter(({ attributes: { type = 'member' } }) => type === 'member')
     .map(({ attributes: { name = '' } }) => name);
 
-/** Creates a function that returns the nodes on which a top-level resource may not run. */
+/** Builds a lookup from a top-level resource to the nodes that it is banned from. */
 function indexBannedNodes(cib: Element, state: Element): (top: Element) => readonly string[] {
   // crm_mon includes bans that result from rules. It prints -INFINITY as -1000000.
   const allBans = getChildElements(findElement(state, 'bans'), 'ban')
@@ -108,7 +108,7 @@ function indexBannedNodes(cib: Element, state: Element): (top: Element) => reado
   };
 }
 
-/** What the constraints say about one top-level resource. */
+/** A top-level resource's colocations, orderings and bans. */
 export type ResourceLinks = Pick<TopLevelResource, 'partners' | 'colocatedWith' | 'orderedWith' | 'banned'>;
 
 /**

@@ -16,7 +16,7 @@ import { createFencingContext } from '../fencing/steps.ts';
 import { readFailedHealthChecks } from './health.ts';
 import { isMentionedInResourceFile } from '../resource-file/scan.ts';
 import { readHeldBackResources } from './held-back.ts';
-import { acceptsUnreadyClones, listReplicaProblems } from './replicas.ts';
+import { isUnreadyReplicaAccepted, listReplicaProblems } from './replicas.ts';
 import { addUnscoredSuccessors } from './successors.ts';
 import { isLeftoverBan, listResourceProblems } from './resource-problems.ts';
 
@@ -112,7 +112,7 @@ export async function readPacemakerProblems(
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration, heldBack, isInResourceFile, canRejoin }),
-    ...listReplicaProblems(await addUnscoredSuccessors(readers.host, state), node, acceptsUnreadyClones(lab)),
+    ...listReplicaProblems(await addUnscoredSuccessors(readers.host, state), node, isUnreadyReplicaAccepted(lab)),
     ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),
   ];

@@ -119,7 +119,7 @@ export const describeUnreadyClone = ({ id, primary, replicas, isRefused }: Unrea
 export const unreadyCloneProblem = 'no-promotable-replica';
 
 /** Whether lab.yaml accepts that no replica has a score, as when the agent sets one only after a failure. */
-export const acceptsUnreadyClones = ({ cluster }: Pick<Lab, 'cluster'>): boolean =>
+export const isUnreadyReplicaAccepted = ({ cluster }: Pick<Lab, 'cluster'>): boolean =>
   cluster.accept?.[unreadyCloneProblem] !== undefined;
 
 /**

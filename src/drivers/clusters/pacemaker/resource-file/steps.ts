@@ -15,7 +15,7 @@ import {
   waitForIdleChange,
   planResourceRetry,
 } from '../crm-mon.ts';
-import { acceptsUnreadyClones, describeUnreadyClone } from '../diagnosis/replicas.ts';
+import { isUnreadyReplicaAccepted, describeUnreadyClone } from '../diagnosis/replicas.ts';
 import { addUnscoredSuccessors } from '../diagnosis/successors.ts';
 import { rejoinAdvice } from '../diagnosis/resource-problems.ts';
 import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from '../fencing/fenced-guests.ts';
@@ -228,7 +228,7 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
     const { unreadyClones } = await addUnscoredSuccessors(guest, state);
     const unready = unreadyClones.find(({ id, isRecent }) => isRecent && mayBeInFile(id));
-    if (unready && !acceptsUnreadyClones(file.lab)) return [wait(describeUnreadyClone(unready))];
+    if (unready && !isUnreadyReplicaAccepted(file.lab)) return [wait(describeUnreadyClone(unready))];
     const desired = loaded ? listSelfAndDescendants(parseUserConfiguration(loaded.configuration, 'the CIB')) : [];
     const notes = [
       ...(loaded ? [...describeAdaptations(file, loaded), ...describeUnverifiedResult(file.lab, loaded)] : []),
