@@ -7,7 +7,7 @@ import { executeDryRun, executeRun } from '../engine/scheduler.ts';
 import { createLockLostError } from '../hosts/lock.ts';
 import { getLabFilePath } from '../labs/find-lab.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
-import { invalidInput, NotReadyError, RunFailedError } from '../model/errors.ts';
+import { invalidInput, InvalidInputError, NotReadyError, RunFailedError } from '../model/errors.ts';
 import type { DryRunFacts, EngineEvent, Progress, StepEvent } from '../model/event.ts';
 import type { Lock } from '../model/host.ts';
 import { type Chapter, type Step, listChapterSteps } from '../model/step.ts';
@@ -63,6 +63,7 @@ function createRunFailedError(ended: readonly StepEvent[], chapters: readonly Ch
   error.detail = failures.flatMap(({ failure }) => failure.detail ?? []);
   const hasChanged = ended.some(({ verdict }) => verdict === 'change');
   error.isRefusal = !hasChanged && failed.every(({ failure }) => failure?.permanent && !failure.detail);
+  if (!hasChanged && failed.every(({ failure }) => failure?.name === InvalidInputError.name)) error.exitCode = 2;
   error.needsRestart = failed.some(({ failure }) => failure?.needsRestart);
   error.isResourceFailure = listChapterSteps(chapters).some(
     (step) => step.isResourceFailure && failed.some(({ id }) => id === step.id),

@@ -311,6 +311,8 @@ export class GuestHostKeyError extends UnreachableError {
 
 /** One or more steps failed. The message lists them, repeating what the run's events have already reported. */
 export class RunFailedError extends LabError {
+  /** 2 if the steps rejected the user's input before anything was changed. */
+  override exitCode = 1;
   failedStepIds: readonly string[] = [];
   /** Whether a guest must be restarted before a change can be applied. */
   needsRestart = false;

@@ -27,7 +27,8 @@ export const clusterHealthCheck = (lab: LabOnHost & NodesOnlyLab): DoctorCheck =
       { view: member.answer },
     );
     const errors = listErrors(problems);
-    if (!errors[0]) return okResult(describeProblems(problems) || 'no problems', 'the cluster is healthy');
+    if (problems.length === 0) return okResult('no problems', 'the cluster is healthy');
+    if (!errors[0]) return okResult(`only warnings: ${describeProblems(problems)}`);
     const { name, message, fix } = errors[0];
     return brokenResult(describeProblems(errors), { name, message, fix });
   });

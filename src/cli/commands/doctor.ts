@@ -8,8 +8,8 @@ import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '..
 import { type TextStyler, createStyler } from '../reporters/format.ts';
 import { createTerminalSession } from '../session.ts';
 import { supportsColour, createColourStream } from '../terminal.ts';
-import { wrapToTerminal } from '../layout.ts';
-import { labCommand } from '../../model/hint.ts';
+import { wrapMessage, wrapToTerminal } from '../layout.ts';
+import { advise, labCommand } from '../../model/hint.ts';
 import { formatCliHint, formatJsonLine } from '../invocation.ts';
 
 export const command = createLabCliCommand(`
@@ -55,11 +55,11 @@ function formatTextReport({ lab, where, findings, diagnosis }: DoctorReport, opt
     ...findings.map((finding) => formatFindingLine(finding, width, paint)),
     '',
     cause
-      ? `cause: ${paint('bold', cause.name)}: ${toPlainText(cause.message)}`
-      : paint(healthy ? 'green' : 'yellow', message),
+      ? wrapToTerminal('cause: ', `${paint('bold', cause.name)}: ${toPlainText(cause.message)}`)
+      : wrapToTerminal('', paint(healthy ? 'green' : 'yellow', message)),
     ...(cause
       ? [
-          `fix:   ${formatCliHint(cause.fix.message)}`,
+          wrapMessage(advise('fix:   ', cause.fix.message), process.stdout),
           `       ${toPlainText(formatCliHint(formatFixCommand(cause.fix)))}`,
         ]
       : []),

@@ -1,11 +1,13 @@
 import { chapterIds, preflightChapterId, hostsChapterId } from '../../model/ids.ts';
-import { pluralize, toPlainText } from '../../util/text.ts';
+import { pluralize, stripTerminalCodes, toPlainText } from '../../util/text.ts';
 import { formatChapterHeading, type OutlinedChapter, type TextStyler, formatStepTitle } from '../reporters/format.ts';
 import { getStepOutcome } from '../reporters/summary.ts';
 import { formatFullPlanHint, formatPlanFooter } from './footer.ts';
 import { type DryRunPlan, isGuestInPlan, listChangedPaths, type DisplayedStep, toDisplayedStep } from './plan.ts';
 import { mergeRepeatedRows } from './merge-rows.ts';
 import { wrapWithPrefix, hostColumnWidth, wrapParagraph, type PlanRow, buildChangeRows, getPlanWidth } from './rows.ts';
+import { mapHintText, uniqueHints } from '../../model/hint.ts';
+import { wrapMessage } from '../layout.ts';
 import { formatCliHint } from '../invocation.ts';
 
 /** The target length in lines, short enough for a plan to be reviewed easily. */
@@ -24,7 +26,8 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
     ...listNotices(plan.steps.filter(({ chapter }) => chapter !== preflightChapterId)),
     ...listWaits(plan),
   ];
-  const noteLines = [...new Set(notes)].flatMap((note) => wrapParagraph(toPlainText(note)));
+  const screen = { isTTY: true, columns: getPlanWidth() };
+  const noteLines = uniqueHints(notes).map((note) => wrapMessage(mapHintText(note, stripTerminalCodes), screen));
   if (remaining.length === 0)
     return joinParagraphs([
       title,
@@ -57,7 +60,7 @@ const joinParagraphs = (paragraphs: readonly (readonly string[])[]) =>
 
 const listNotices = (steps: DryRunPlan['steps']) =>
   steps.flatMap(({ changes }) =>
-    changes.flatMap((change) => ('notice' in change && change.notice ? formatCliHint(change.notice) : [])),
+    changes.flatMap((change) => ('notice' in change && change.notice ? [change.notice] : [])),
   );
 
 /** Says what `lab up` would wait for, if it has nothing else to do. The plan would otherwise be empty. */
@@ -75,7 +78,9 @@ function listWaits({ steps }: DryRunPlan): readonly string[] {
 const listEdits = ({ steps }: DryRunPlan) => listNotices(steps.filter(({ chapter }) => chapter === preflightChapterId));
 
 function formatEdits(plan: DryRunPlan, paint: TextStyler): readonly string[] {
-  const lines = listEdits(plan).flatMap((edit) => wrapWithPrefix('  ', toPlainText(edit), getPlanWidth()));
+  const lines = listEdits(plan).flatMap((edit) =>
+    wrapWithPrefix('  ', toPlainText(formatCliHint(edit)), getPlanWidth()),
+  );
   return lines.length === 0 ? [] : [paint('bold', 'Edits to lab.yaml'), ...lines];
 }
 

@@ -1,6 +1,7 @@
 import type { TestRun } from '../../experiment/test-runner/runs.ts';
 import type { TestRunResult } from '../../experiment/test-runner/run-tests.ts';
 import { formatElapsed } from '../../util/text.ts';
+import { wrapToTerminal } from '../layout.ts';
 import { waitProgressLine } from '../progress-line.ts';
 import { labCommand } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
@@ -8,7 +9,8 @@ import { formatCliHint } from '../invocation.ts';
 /** Creates a view that prints each test's result. On a terminal, it also shows which tests are running. */
 export function createTestResultsView(paths: readonly string[]) {
   const width = Math.max(...paths.map(({ length }) => length));
-  const print = (word: string, text: string) => process.stdout.write(`${word.padEnd(8)}${text}\n`);
+  const print = (word: string, text: string) => process.stdout.write(`${wrapToTerminal(word.padEnd(8), text)}\n`);
+  const printVerbatim = (text: string) => process.stdout.write(`${' '.repeat(8)}${text}\n`);
   const onRunning = (runs: readonly TestRun[]) =>
     waitProgressLine.setActivity(runs.map(({ path }) => path).join(', ') || undefined);
 
@@ -21,9 +23,9 @@ export function createTestResultsView(paths: readonly string[]) {
       return;
     }
     print('FAILED', `${line}: ${failure}`);
-    for (const detail of failureDetails?.split('\n') ?? []) print('', detail);
+    for (const detail of failureDetails?.split('\n') ?? []) printVerbatim(detail);
     const keptNote = isKept ? `the cluster was kept for debugging (${formatCliHint(labCommand('status'))}); ` : '';
-    print('', `${keptNote}see ${report}`);
+    printVerbatim(`${keptNote}see ${report}`);
   };
   return { onRunning, onResult };
 }

@@ -63,8 +63,8 @@ export interface DisablingSetting {
   /** Set if only this node is affected. */
   readonly node?: string;
   readonly message: string;
-  /** The command that reverts the setting, to be run on a node. */
-  readonly undo: string;
+  /** The name that is in effect, and the value that reverts the setting. */
+  readonly revert: { readonly name: string; readonly value: string };
 }
 
 /** The result of running the `cluster.health` program on one guest. */

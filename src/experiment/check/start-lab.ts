@@ -12,7 +12,8 @@ import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
 import { withLabAndWorkers } from '../run/worker-clusters.ts';
 import { type LabContext, assertRealGuests } from '../../labs/context.ts';
-import { labSsh, verbatim } from '../../model/hint.ts';
+import { createRevertFix } from '../../drivers/clusters/pacemaker/cluster/property-fix.ts';
+import { formatProblemFix } from '../../drivers/clusters/problems.ts';
 
 const command = 'lab check';
 
@@ -66,7 +67,7 @@ export async function startLab(session: Session, yes?: boolean): Promise<RunFail
     return undefined;
   } catch (error) {
     // lab check runs the health check itself, and collects evidence if it still fails.
-    if (error instanceof RunFailedError)
+    if (error instanceof RunFailedError && error.exitCode === 1)
       return String(error.failedStepIds) === stepIds.resourcesHealthy ? undefined : error;
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
     throw new ClusterStartError(error.message, error.advice);
@@ -99,6 +100,8 @@ export async function openTestedCluster(
 /** @throws LabError if the cluster is set not to start resources, as they would stay down even after a reboot */
 export async function assertFailoverEnabled(tested: ClusterUnderTest): Promise<void> {
   const off = (await tested.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
-  if (off)
-    throw new LabError(`failover is disabled: ${off.message}`, verbatim(labSsh(tested.nodes[0] ?? ''), ` ${off.undo}`));
+  if (!off) return;
+  const { lab } = tested.context;
+  const fix = createRevertFix(lab, off, tested.firstNode.name);
+  throw new LabError(`failover is disabled: ${off.message}`, formatProblemFix(fix, lab.guests));
 }

@@ -170,10 +170,18 @@ export interface FaultHistory extends RecordedRequests {
   /** Undefined before the fault. */
   readonly rule?: FailoverRule;
   readonly periods: readonly ObservationPeriod[];
-  /** For `lab test`: when its program ran a command that may have injected a fault. */
-  readonly possibleFaultTimes?: readonly number[];
+  /** For `lab test`: the commands of its program that may have injected a fault. */
+  readonly possibleFaults?: readonly PossibleFault[];
   /** Why the fault could not be injected, if so. */
   readonly injectionError?: string;
   /** Set if the fault only served to move the service to the guest that the scenario targets. */
   readonly isPreparation?: true;
+}
+
+/** A command that a `lab test` program ran one or more times. */
+export interface PossibleFault {
+  /** When each run started, in epoch milliseconds and in order. */
+  readonly times: readonly number[];
+  /** Whether lab does not know what the command does. */
+  readonly mayBePoll: boolean;
 }

@@ -85,7 +85,7 @@ interface ViolationFields {
   /** An outage lasted too long, although some of its requests succeeded. */
   'failing-requests': PartialOutage;
   /** The service went down more often than a fault explains: `outages` times in `ms`, for `downtimeMs` in total. */
-  flapping: StreamOutage & { outages: number; downtimeMs: number };
+  flapping: StreamOutage & { outages: number; downtimeMs: number; allowanceMs: number };
   /** No request succeeded for too long. `isReadOnly` is set if reads did, and `endpoints` if the probe measured it. */
   downtime: StreamOutage & { limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
   /** The clients saw several instances acknowledge writes at the same time. */

@@ -1,4 +1,5 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import type { PossibleFault } from '../history/fault-history.ts';
 import type { ReportLogEntry } from '../history/log-entry.ts';
 
 /* The commands of a `lab test` program, in $LAB_CALLS. A line has epoch seconds and a command (log-call.sh). */
@@ -16,6 +17,12 @@ export function readCallLog(path: string | undefined): readonly ReportLogEntry[]
   });
 }
 
-/** Returns when the commands that may have injected a fault started, in epoch milliseconds. */
-export const listPossibleFaultTimes = (calls: readonly ReportLogEntry[]): readonly number[] =>
-  calls.filter(({ text }) => !/^lab (status|wait|logs)( |$)/.test(text)).map(({ at }) => at);
+/** Returns the commands that may have injected a fault. Those that differ only in a number count as the same. */
+export function listPossibleFaults(calls: readonly ReportLogEntry[]): readonly PossibleFault[] {
+  const candidates = calls.filter(({ text }) => !/^lab (status|wait|logs)( |$)/.test(text));
+  const byCommand = Map.groupBy(candidates, ({ text }) => text.replace(/\b\d+\b/g, 'N'));
+  return [...byCommand].map(([command, runs]) => ({
+    times: runs.map(({ at }) => at),
+    mayBePoll: !command.startsWith('lab fault '),
+  }));
+}

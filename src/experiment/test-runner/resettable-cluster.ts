@@ -217,7 +217,7 @@ export const toStartError = (error: unknown): unknown =>
 export const rethrowAsStartError =
   (session: Session, message = 'the cluster or a resource failed to start, so no tests were run') =>
   (error: unknown): never => {
-    if (!isExpectedFailure(error)) throw error;
+    if (!isExpectedFailure(error) || error.exitCode === 2) throw error;
     // A failed run has already reported its cause through events.
     if (!(error instanceof RunFailedError)) emitNotice(session, error.explain());
     throw Object.assign(new ClusterStartError(message), { cause: error });

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { describeClusterEvent, type TimedClusterEvent } from '../history/events.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { Experiment } from '../run/experiment.ts';
-import { listPossibleFaultTimes, readCallLog } from '../programs/call-log.ts';
+import { listPossibleFaults, readCallLog } from '../programs/call-log.ts';
 import { runUserProgram } from '../programs/run-program.ts';
 import { runWithProcessCleanup } from '../run/test-processes.ts';
 import type { TestRun } from './runs.ts';
@@ -71,7 +71,7 @@ export const createUserTestExperiment = (
     const cause = events().find(isInformativeFailure);
     if (failure !== undefined) addFailure(cause ? `${failure}; before that, ${describeClusterEvent(cause)}` : failure);
     if (!clients || !source) return;
-    const known = { ...clients.history, possibleFaultTimes: listPossibleFaultTimes(readCallLog(env.LAB_CALLS)) };
+    const known = { ...clients.history, possibleFaults: listPossibleFaults(readCallLog(env.LAB_CALLS)) };
     const history = { ...known, ...(await collectRequests(source, known)) };
     const { verdict, message, warnings } = summarizeHistory(history, clients.policy);
     if (verdict !== 'passed') addFailure(message);

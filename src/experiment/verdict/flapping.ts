@@ -1,4 +1,5 @@
 import { type TimeSpan, getDurationMs } from '../../util/time-span.ts';
+import type { PossibleFault } from '../history/fault-history.ts';
 import { type RequestStream, minSteadySuccesses } from '../history/requests.ts';
 import { type Outage, getMedianLatencyMs, listOutages } from './outages.ts';
 
@@ -46,31 +47,47 @@ function listSubstantialOutages(stream: RequestStream, excusedUntil: number): re
 const listUptimesMs = (outages: readonly TimeSpan[]): readonly number[] =>
   outages.slice(1).map(({ from }, n) => from - (outages[n]?.to ?? from));
 
+/** A command that runs more often than this for each outage is not what causes them. */
+const maxRunsPerOutage = 2;
+
+/** Returns the runs that count as faults. Of a poll, only the first one does. */
+function listFaultTimes({ times, mayBePoll }: PossibleFault, outages: readonly TimeSpan[]): readonly number[] {
+  const [first = 0, last = 0] = [times[0], times.at(-1)];
+  const meanwhile = outages.filter(({ from, to }) => to > first && from < last).length;
+  // The last run's outage may start after it.
+  return mayBePoll && times.length > maxRunsPerOutage * (meanwhile + 1) ? [first] : times;
+}
+
 /** The times that decide which outages count towards flapping. All are in epoch milliseconds. */
 interface FlappingConditions {
   /** See `listOutages`. */
   readonly excusedUntil: number;
-  /** The outages that end after each of these times have an allowance of their own. */
-  readonly faultTimes?: readonly number[];
+  /** The outages that end after each of these faults have an allowance of their own. */
+  readonly faults?: readonly PossibleFault[];
   /** Outages that ended earlier are never excessive. */
   readonly countsFrom?: number;
 }
 
+/** Returns the downtime and brief uptime that one fault may cause. */
+export const getFlappingAllowanceMs = (maxDowntimeMs: number): number =>
+  (outagesPerFault + (outagesPerFault - 1) * briefUptimeShare) * maxDowntimeMs;
+
 /** Decides whether a stream flaps. */
 export function assessFlapping(stream: RequestStream, conditions: FlappingConditions): FlappingAssessment {
-  const { excusedUntil, faultTimes = [], countsFrom = -Infinity } = conditions;
+  const { excusedUntil, faults = [], countsFrom = -Infinity } = conditions;
   const { requests, maxDowntimeMs: limitMs } = stream;
   const briefMs = briefUptimeShare * limitMs;
   const exceedsAllowance = (spans: readonly TimeSpan[]) => {
     // An outage over the limit is a violation of its own, which the user may have accepted.
     const downtimes = spans.map((span) => Math.min(getDurationMs(span), limitMs));
     const costs = [...downtimes, ...listUptimesMs(spans).filter((ms) => ms < briefMs)];
-    return costs.reduce((sum, ms) => sum + ms, 0) > outagesPerFault * limitMs + (outagesPerFault - 1) * briefMs;
+    return costs.reduce((sum, ms) => sum + ms, 0) > getFlappingAllowanceMs(limitMs);
   };
   const outages = listSubstantialOutages(stream, excusedUntil);
   const maxWatchMs = exceedsAllowance(outages) ? limitMs : briefMs;
   const uptimes = listUptimesMs(outages.slice(-recentUptimeCount - 1)).filter((ms) => ms < maxWatchMs);
   const watchMs = Math.min(maxWatchMs, uptimeFactor * Math.max(0, ...uptimes));
+  const faultTimes = faults.flatMap((fault) => listFaultTimes(fault, outages)).toSorted((a, b) => a - b);
   const byFault = Map.groupBy(
     outages.filter(({ to }) => to > countsFrom),
     ({ to }) => faultTimes.findLast((at) => at < to),

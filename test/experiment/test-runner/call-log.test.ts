@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listPossibleFaultTimes, readCallLog } from '../../../src/experiment/programs/call-log.ts';
+import { listPossibleFaults, readCallLog } from '../../../src/experiment/programs/call-log.ts';
 import { openLab } from '../../../src/index.ts';
 import { createRunningLabCopy } from '../../cli/process.ts';
 
@@ -26,8 +26,15 @@ test('every command may inject a fault, except those that only observe', () => {
     'lab wait',
     'ssh a pkill db',
     'lab logs a',
-    'lab ssh a true',
+    'lab ssh a kill 17',
+    'lab ssh a kill 4711',
+    'ssh a2 pkill db',
   ];
 
-  expect(listPossibleFaultTimes(texts.map((text, at) => ({ at, from: 'lab', text })))).toEqual([1, 3, 5]);
+  expect(listPossibleFaults(texts.map((text, at) => ({ at, from: 'lab', text })))).toEqual([
+    { times: [1], mayBePoll: false },
+    { times: [3], mayBePoll: true },
+    { times: [5, 6], mayBePoll: true },
+    { times: [7], mayBePoll: true },
+  ]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { FaultHistory } from '../../../src/experiment/history/fault-history.ts';
+import type { FaultHistory, PossibleFault } from '../../../src/experiment/history/fault-history.ts';
 import type { ClientOperation } from '../../../src/experiment/history/requests.ts';
 import { summarizeHistory } from '../../../src/experiment/report/wording/findings.ts';
 import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
@@ -47,7 +47,8 @@ const listFaultTimes = (upSeconds: number, downSeconds: number, times: number, f
 
 test('flapping that stops fails a fault and a test, unless the test ran a command for each outage', () => {
   const pattern = flap(5, 9, 30) + up(3);
-  const judgeTest = (possibleFaultTimes: number[]) => listTypes({ ...buildTest(pattern), possibleFaultTimes });
+  const judgeTest = (times: number[]) =>
+    listTypes({ ...buildTest(pattern), possibleFaults: [{ times, mayBePoll: true }] });
   const all = listFaultTimes(5, 9, 30);
 
   expect(judgeHistory(buildFault(buildWrites(pattern))).findings).toEqual(['failed flapping']);
@@ -55,6 +56,17 @@ test('flapping that stops fails a fault and a test, unless the test ran a comman
   expect(judgeTest(all.slice(0, 1))).toEqual(['flapping']);
   expect(judgeTest(all.toSpliced(5, 15))).toEqual(['flapping']);
   expect(judgeTest(all)).toEqual([]);
+});
+
+test.for([1, 2, 5])('polling every %i s does not hide flapping, but as many `lab fault` commands explain it', (s) => {
+  const times = Array.from({ length: 420 / s }, (_, n) => 1000 * s * n);
+  const judgeTest = (...possibleFaults: PossibleFault[]) =>
+    listTypes({ ...buildTest(flap(5, 9, 30) + up(3)), possibleFaults });
+  const poll = { times, mayBePoll: true };
+
+  expect(judgeTest({ times: [0], mayBePoll: true }, poll)).toEqual(['flapping']);
+  expect(judgeTest({ times: listFaultTimes(5, 9, 30), mayBePoll: true }, poll)).toEqual([]);
+  expect(judgeTest({ times, mayBePoll: false })).toEqual([]);
 });
 
 test('a service that keeps hanging flaps, but one that is always slow does not', () => {
@@ -92,7 +104,8 @@ test('flapping can be accepted only if it stops', () => {
 
 test('the message gives the number of outages, their length and the client’s error', () => {
   expect(summarizeHistory(buildTest(flap(2.5, 9, 14))).message).toBe(
-    'the service is flapping: writes had 14 outages in 2 min 39 s, 2 min 6 s in total; client error: refused',
+    'the service is flapping: writes had 14 outages in 2 min 39 s, 2 min 6 s in total ' +
+      '(one fault may disrupt it for 2 min 20 s); client error: refused',
   );
 });
 
@@ -119,7 +132,8 @@ test.for([
 });
 
 test('a test that injects thirty faults in quick succession passes', () => {
-  const history = { ...buildTestHistory([]), possibleFaultTimes: listFaultTimes(5, 9, 30, faultAt) };
+  const possibleFaults = [{ times: listFaultTimes(5, 9, 30, faultAt), mayBePoll: true }];
+  const history = { ...buildTestHistory([]), possibleFaults };
 
   expect(measure(flap(5, 9, 30) + up(60), 421, history)).toEqual({ second: 428, types: [] });
 });

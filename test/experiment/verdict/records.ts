@@ -35,7 +35,7 @@ const exampleFields: { readonly [Type in ViolationType]: Omit<Violation<Type>, '
   unstable: {},
   'read-failed': {},
   'failing-requests': { requests: 40, failed: 20, ms: 61_000 },
-  flapping: { outages: 14, ms: 158_500, downtimeMs: 126_000 },
+  flapping: { outages: 14, ms: 158_500, downtimeMs: 126_000, allowanceMs: 140_000 },
   'faulty-node-errors': { requests: 30, failed: 10, ms: 12_000 },
   'stale-leader': { resource: 'web', node: 'a', ms: 2900, writes: 72 },
   downtime: { ms: 31_000, limitMs: 30_000 },

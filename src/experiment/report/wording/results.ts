@@ -60,7 +60,10 @@ function getHint(record: ScenarioRecord, finding: ScenarioFinding): string | und
   if (type === 'failing-requests')
     return 'check that your load balancer, connection pool or client stops using a server that is down';
   if (type === 'flapping')
-    return 'look in the report for what keeps restarting or moving the service, such as a health check that times out';
+    return (
+      'look in the report for what keeps restarting or moving the service, such as a health check that times out' +
+      (persists ? '' : `; ${describeAcceptance(type)}`)
+    );
   if (type === 'faulty-node-errors') return 'a client should retry a failed request on another node';
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')

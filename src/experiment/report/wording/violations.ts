@@ -42,10 +42,12 @@ function describeDowntime({ ms, neverRecovered, limitMs, stream, endpoints }: Vi
 
 const describeStream = (stream = 'requests') => (stream.includes(':') ? `connections to ${stream}` : stream);
 
-function describeFlapping({ stream, outages, ms, downtimeMs, neverRecovered }: Violation<'flapping'>): string {
+function describeFlapping(violation: Violation<'flapping'>): string {
+  const { stream, outages, ms, downtimeMs, allowanceMs, neverRecovered } = violation;
   const total = qualifyDuration(formatElapsed(downtimeMs), neverRecovered);
   const extent = `${outages} outages in ${formatElapsed(ms)}, ${total} in total`;
-  return `the service is flapping: ${describeStream(stream)} had ${extent}`;
+  const limit = `one fault may disrupt it for ${formatElapsed(allowanceMs)}`;
+  return `the service is flapping: ${describeStream(stream)} had ${extent} (${limit})`;
 }
 
 function describeFailingRequests(violation: Violation<'failing-requests' | 'faulty-node-errors'>): string {

@@ -5,7 +5,7 @@ import { type Outage, countOutageRequests, listOutages } from '../outages.ts';
 import { sortByDuration, getDurationMs, getCoveredMs } from '../../../util/time-span.ts';
 import type { Violation } from '../../history/violation.ts';
 import { findTypicalError } from '../typical-error.ts';
-import { assessFlapping } from '../flapping.ts';
+import { assessFlapping, getFlappingAllowanceMs } from '../flapping.ts';
 
 /**
  * Checks whether it is up to the clients to avoid the faulty node, so that their failures say nothing about the
@@ -78,7 +78,7 @@ export function checkAvailability(history: FaultHistory): readonly Violation[] {
 /** Checks that no stream kept going down. */
 export function checkFlapping(history: FaultHistory): readonly Violation[] {
   const streams = listRequestStreams(history);
-  const conditions = { excusedUntil: getExcusedUntil(history), faultTimes: history.possibleFaultTimes };
+  const conditions = { excusedUntil: getExcusedUntil(history), faults: history.possibleFaults };
   const violations = streams.flatMap((stream): readonly Violation<'flapping'>[] => {
     const { excessiveOutages: outages, hasStopped } = assessFlapping(stream, conditions);
     const [first, last] = [outages[0], outages.at(-1)];
@@ -91,6 +91,7 @@ export function checkFlapping(history: FaultHistory): readonly Violation[] {
         ms: last.to - first.from,
         neverRecovered: last.neverRecovered || undefined,
         downtimeMs: getCoveredMs(outages),
+        allowanceMs: getFlappingAllowanceMs(stream.maxDowntimeMs),
         error: findTypicalError(stream.requests, last.to),
         persists: !hasStopped && !isFaultActive(history),
       },

@@ -14,6 +14,7 @@ import {
 import { createResourceFileContext } from '../../../../src/drivers/clusters/pacemaker/resource-file/context.ts';
 import { renderFencingCibConfig } from '../../../../src/drivers/clusters/pacemaker/resource-file/desired-resources.ts';
 import * as portable from '../../../../src/drivers/clusters/pacemaker/resource-file/portable-properties.ts';
+import { createPropertyFix } from '../../../../src/drivers/clusters/pacemaker/cluster/property-fix.ts';
 import { isMentionedInResourceFile } from '../../../../src/drivers/clusters/pacemaker/resource-file/scan.ts';
 import { getDrivers } from '../../../../src/drivers/index.ts';
 import { parseLab } from '../../../../src/labs/parse-lab.ts';
@@ -195,6 +196,25 @@ test.each(['stonith-watchdog-timeout', 'fencing-watchdog-timeout'])('%s is omitt
 });
 
 test.each([
+  ['XML', renderFile(renderSet('fencing-enabled=false')), 'fencing-enabled'],
+  ['a script', 'pcs property set batch-limit=3 stonith-enabled=false', 'stonith-enabled'],
+  ['crm syntax', 'property cib-bootstrap-options: \\\n  stonith-enabled="no"', 'stonith-enabled'],
+])('if %s disables fencing, the fix is to edit the file', (_, text, name) => {
+  const { message, command, change } = createPropertyFix(openFile(text).lab, 'stonith-enabled', 'true');
+
+  expect([message, String(command), change]).toEqual([`apply own once it sets ${name} to true`, 'lab up', undefined]);
+});
+
+test.each([renderFile(renderSet('stonith-enabled=true')), `<!-- stonith-enabled=false -->\n${renderFile()}`])(
+  'otherwise, the fix changes the cluster (%#)',
+  (text) => {
+    const { command } = createPropertyFix(openFile(text).lab, 'stonith-enabled', 'true');
+
+    expect(command).toBe('crm_attribute --name stonith-enabled --update true');
+  },
+);
+
+test.each([
   ['node-pending-timeout', '2.1.5', 'added in 2.1.7', '2.1.10'],
   ['fence-remote-without-quorum', '2.1.5', 'added in 2.1.10', '2.1.10'],
   ['fence-remote-without-quorum', '3.0.0', 'added in 3.0.1', '3.0.1'],
@@ -238,5 +258,5 @@ test.each([
   const { switchedOff } = parseCrmMon(
     `<pacemaker-result><summary><cluster_options ${options}/></summary></pacemaker-result>`,
   );
-  expect(switchedOff).toMatchObject([{ name: 'stonith-enabled', undo: `crm_attribute --name ${name} --update true` }]);
+  expect(switchedOff).toMatchObject([{ name: 'stonith-enabled', revert: { name, value: 'true' } }]);
 });

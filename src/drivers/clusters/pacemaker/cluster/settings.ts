@@ -49,16 +49,15 @@ export function parsePacemakerSettings(root: Element): PacemakerSettings {
       return {
         name,
         message: `${preferred} is ${off}, so the cluster ${effect}`,
-        undo: `crm_attribute --name ${preferred} --update ${revert}`,
+        revert: { name: preferred, value: revert },
       };
     });
   for (const { attributes } of getChildElements(findElement(root, 'nodes'), 'node')) {
     const { name = '', maintenance } = attributes;
     const message = `${name} is in maintenance mode, so resources cannot fail over to or from it`;
-    const undo = `crm_attribute --node ${name} --name maintenance --delete`;
     // Since 2.1.7, Pacemaker also sets this flag on every node when the whole cluster is in maintenance mode.
     if (maintenance === 'true' && options['maintenance-mode'] !== 'true')
-      switchedOff.push({ name: 'maintenance', node: name, message, undo });
+      switchedOff.push({ name: 'maintenance', node: name, message, revert: { name: 'maintenance', value: 'false' } });
   }
   const mapAttribute = (name: string) =>
     new Map(

@@ -8,6 +8,8 @@ import { type PacemakerState, readPacemakerState, planResourceRetry } from '../c
 import { storageResourceIds, renderStorageCibConfig } from '../resource-file/desired-resources.ts';
 import { RefusedError } from '../../../../model/errors.ts';
 import { createResourceDiagnoser } from '../diagnosis/failed-starts.ts';
+import { formatProblemFix } from '../../problems.ts';
+import { createRevertFix } from './property-fix.ts';
 import { advise, labSsh } from '../../../../model/hint.ts';
 
 const retryMountDescription = placeholderChange(
@@ -42,13 +44,13 @@ export function waitForSharedDiskMounted(on: HostName, lab: Lab, guests = lab.gu
     const mounted = [...(state?.runs.get(storageResourceIds.fileSystem) ?? []), ...(state?.standby ?? [])];
     const missing = guests.map(({ name }) => name).filter((name) => !mounted.includes(name));
     if (missing.length === 0) return [];
-    if (state) assertMountAllowed(state, missing, on);
+    if (state) assertMountAllowed(lab, state, missing, on);
     return planResourceRetry(state, Object.values(storageResourceIds), `not mounted on ${missing.join(', ')}`);
   });
 }
 
 /** @throws RefusedError if the user's configuration prevents any of these guests from ever mounting the disk */
-function assertMountAllowed(state: PacemakerState, guests: readonly string[], node: string): void {
+function assertMountAllowed(lab: Lab, state: PacemakerState, guests: readonly string[], node: string): void {
   const problem = `the shared disk is not mounted on ${guests.join(', ')}`;
   const createError = (reason: string, fix: string) =>
     new RefusedError(`${problem}: ${reason}`, advise('to allow the mount, run: ', labSsh(node, fix)));
@@ -56,7 +58,11 @@ function assertMountAllowed(state: PacemakerState, guests: readonly string[], no
     ({ name, node: affectedNode }) =>
       name !== 'stonith-enabled' && (affectedNode === undefined || guests.includes(affectedNode)),
   );
-  if (setting) throw createError(setting.message, setting.undo);
+  if (setting)
+    throw new RefusedError(
+      `${problem}: ${setting.message}`,
+      formatProblemFix(createRevertFix(lab, setting, node), lab.guests),
+    );
   for (const id of Object.values(storageResourceIds)) {
     const clone = `${id}-clone`;
     const enable = (resource: string) => `crm_resource --resource ${resource} --meta --delete-parameter target-role`;

@@ -9,6 +9,7 @@ import {
   createPartialBuildProblem,
 } from '../../problems.ts';
 import { getClusterProperty, parseCibConfiguration, parseCibValues, readCib } from '../cib.ts';
+import { createRevertFix } from '../cluster/property-fix.ts';
 import { type PacemakerState, readPacemakerState } from '../crm-mon.ts';
 import { detectFencingGaps, type FencingContext, mergeFencingGaps } from '../fencing/gaps.ts';
 import { toFencingGapCause } from '../fencing/checks.ts';
@@ -27,16 +28,15 @@ const fencingSwitches: Readonly<Record<string, string>> = {
 };
 
 /** Lists what the user has switched off. These are only warnings, since a lab is for experimenting. */
-function listSettingWarnings(state: PacemakerState, where: string): readonly ClusterProblem[] {
+function listSettingWarnings(lab: Lab, state: PacemakerState, where: string): readonly ClusterProblem[] {
   const { switchedOff, standby, fenceDevices, disabled } = state;
   const common = { severity: 'warning', area: 'resources' } as const;
   return [
-    ...switchedOff.map(({ name, message, undo }): ClusterProblem => ({
-      ...common,
-      ...(fencingSwitches[name] ? { name: fencingSwitches[name], area: 'fencing' } : { name }),
-      message,
-      fix: { message: 'revert this setting', command: undo, where },
-    })),
+    ...switchedOff.map((setting): ClusterProblem => {
+      const { name, message } = setting;
+      const subject = fencingSwitches[name] ? ({ name: fencingSwitches[name], area: 'fencing' } as const) : { name };
+      return { ...common, ...subject, message, fix: createRevertFix(lab, setting, where) };
+    }),
     ...standby.map((node) => ({
       ...common,
       name: 'standby',
@@ -108,7 +108,7 @@ export async function readPacemakerProblems(
   const configuration = parseCibConfiguration(cib);
   const canRejoin = Boolean(lab.cluster.rejoin?.length);
   return [
-    ...listSettingWarnings(state, node),
+    ...listSettingWarnings(lab, state, node),
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
     ...listResourceProblems({ node, state, configuration, heldBack, isInResourceFile, canRejoin }),

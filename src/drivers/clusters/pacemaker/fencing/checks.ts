@@ -21,6 +21,7 @@ import { chapterIds } from '../../../../model/ids.ts';
 import { parseCibConfiguration, findMissingCibLines, getClusterProperty, parseCibValues } from '../cib.ts';
 import { parseCibDurationMs } from '../cib-attributes.ts';
 import { getEffectiveProperties } from '../cluster/properties.ts';
+import { createPropertyFix } from '../cluster/property-fix.ts';
 import { listFailuresOf, type PacemakerState, readPacemakerState } from '../crm-mon.ts';
 import { stripDelayNodeNames } from './delay.ts';
 import { isFencerUnconfigured, restartPacemakerCommand } from './fencer.ts';
@@ -38,10 +39,6 @@ const restoreFencingFix = createRerunChaptersFix("restore lab's fencing configur
 /** Returns the name under which a CIB sets a property. Pacemaker may not know another one, or rank it lower. */
 const getNameInEffect = (cib: string, name: string): string =>
   getEffectiveProperties(parseCibConfiguration(cib)).get(name)?.name ?? name;
-
-/** Returns a fix that sets a cluster property. `lab up` keeps existing values, since the user may have set them. */
-const setPropertyFix = (lab: Lab, name: string, value: string): Fix =>
-  createCommandFix(`set ${name}`, getPrimaryGuest(lab).name, ['crm_attribute', '--name', name, '--update', value]);
 
 /**
  * Creates a check that evaluates the CIB and cluster state from the first guest that is running Pacemaker.
@@ -115,13 +112,15 @@ export const fencingResourcesCheck = (lab: LabOnHost, agents: readonly FenceAgen
     const { fenceDevices, fencing } = cluster.state;
     const locations = fenceDevices.map((id) => (fencing[id] ? `${id} on ${fencing[id]}` : `${id} stopped`));
     const observed = locations.join(', ') || 'the cluster has no fence devices';
+    const disabled = findDisabledFencingCause(lab, cib, cluster.state);
     const cause =
-      findDisabledFencingCause(lab, cib, cluster.state) ??
+      disabled ??
       (await detectConfigDrift(lab, agents, cib, cluster)) ??
       findExternalDeviceCause(lab, cib) ??
       (await detectGapCause(cluster)) ??
       (await detectUnconfiguredFencer(lab, readers));
-    return cause ? brokenResult(observed, cause) : okResult(observed, 'a fence device is configured for each guest');
+    if (!cause) return okResult(observed, 'a fence device is configured for each guest');
+    return brokenResult(disabled ? `${observed}; ${cause.message}` : observed, cause);
   });
 
 function findDisabledFencingCause(lab: Lab, cib: string, { switchedOff }: PacemakerState): Problem | undefined {
@@ -129,11 +128,11 @@ function findDisabledFencingCause(lab: Lab, cib: string, { switchedOff }: Pacema
   if (isOff('stonith-enabled')) {
     const property = getNameInEffect(cib, 'stonith-enabled');
     const message = `fencing is disabled in the cluster (${property}=false)`;
-    return { name: 'stonith-disabled', message, fix: setPropertyFix(lab, property, 'true') };
+    return { name: 'stonith-disabled', message, fix: createPropertyFix(lab, property, 'true') };
   }
   if (!isOff('maintenance-mode')) return undefined;
   const message = 'the cluster is in maintenance mode and will not fence failed nodes';
-  return { name: 'maintenance-mode', message, fix: setPropertyFix(lab, 'maintenance-mode', 'false') };
+  return { name: 'maintenance-mode', message, fix: createPropertyFix(lab, 'maintenance-mode', 'false') };
 }
 
 function findExternalDeviceCause(lab: Lab, cib: string): Problem | undefined {
@@ -232,6 +231,6 @@ export const fenceTimingCheck = (lab: LabOnHost, agents: readonly FenceAgent[]):
       `${property} is ${clusterTimeout} s, ` +
       `but ${agents.map(({ name }) => name).join(' and ')} ` +
       `may take up to ${maxFenceSeconds} s, including the fencing delay`;
-    const fix = setPropertyFix(lab, property, `${maxFenceSeconds * 3}s`);
+    const fix = createPropertyFix(lab, property, `${maxFenceSeconds * 3}s`);
     return brokenResult(timings, { name: 'timeout-too-short', message, fix });
   });

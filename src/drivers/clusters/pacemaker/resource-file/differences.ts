@@ -29,8 +29,10 @@ function listAddedSettings(lab: Lab, cib: string): readonly string[] {
   ];
 }
 
-function describeManagedDevices(lab: Lab, agents: readonly FenceAgent[], { state }: FencingContext): readonly string[] {
+function describeFencing(lab: Lab, agents: readonly FenceAgent[], { state }: FencingContext): readonly string[] {
   const devices = listFencingResources(lab, agents).filter(({ id }) => state.fenceDevices.includes(id));
+  const disabled = state.switchedOff.find(({ name }) => name === 'stonith-enabled');
+  if (disabled) return [disabled.message];
   if (devices.length === 0 || !usesManagedFencing(lab)) return [];
   const reason = hasCompleteClusterConfig(lab)
     ? 'the shared disk requires fencing (to run without the disk, set storage to "none")'
@@ -91,7 +93,7 @@ export async function readConfigDifferences(
   ];
   return {
     changes: [
-      ...describeManagedDevices(lab, agents, cluster),
+      ...describeFencing(lab, agents, cluster),
       ...(replaced.length > 0 ? [`replaced the agent, address and credentials for ${joinWithAnd(replaced)}`] : []),
       ...(added.length > 0 ? [`added ${joinWithAnd(added)}`] : []),
       ...(isWatchdogOmitted ? ['omitted stonith-watchdog-timeout because the lab has no quorum disk'] : []),

@@ -78,6 +78,8 @@ export function translateScriptProperties(script: string): { text: string; trans
   return { text: lines.join('\n'), translated: [...translated] };
 }
 
+const debianVersions = 'Debian 12 has Pacemaker 2.1.5, and Debian 13 has 3.0.0';
+
 /**
  * Checks that a running cluster reads all of the file's properties.
  * @param desired - the translated `<configuration>`
@@ -96,7 +98,7 @@ export function assertPropertiesAreRead(desired: string, cib: string, text: stri
       return {
         place: offset < 0 ? { file } : { file, line: createLocator(text, file)(offset).line },
         message: `the guests' ${describeIgnoredProperty(name, release)}`,
-        hint: 'remove this property, or set image in lab.yaml to one whose Pacemaker supports it',
+        hint: `remove this property, or rebuild the lab with another image; ${debianVersions}`,
       };
     });
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);

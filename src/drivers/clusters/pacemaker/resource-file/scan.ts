@@ -25,6 +25,17 @@ export function isMentionedInResourceFile(lab: Lab, setting: string): boolean {
   return listPropertyNames(setting).some((name) => text.includes(name));
 }
 
+/** Returns the name and value with which the user's file sets a cluster property, outside comments. */
+export function findResourceFileProperty(lab: Lab, property: string): { name: string; value: string } | undefined {
+  const text = stripComments(getResourceFileText(lab));
+  for (const name of listPropertyNames(property)) {
+    const nvpair = new RegExp(`<nvpair\\s[^<>]*\\bname=["']${name}["'][^<>]*>`).exec(text)?.[0];
+    const assignment = nvpair ? /\svalue=["']([^"']*)/.exec(nvpair) : new RegExp(`\\s${name}=["']?(\\w*)`).exec(text);
+    if (assignment) return { name, value: assignment[1] ?? '' };
+  }
+  return undefined;
+}
+
 /**
  * Lists the resource IDs that the user's file defines. Empty for an export from a lab, which includes lab's IDs.
  */
