@@ -21,6 +21,9 @@ const common = {
   plugins: [scriptImports, pageImports, licences],
 } satisfies UserConfig;
 
+/** TypeScript 7 is several times as fast as version 6, which ESLint still needs as `typescript`. */
+const nativeCompiler = { generator: 'tsgo', tsgo: { moduleUrl: import.meta.resolve('@typescript/native') } } as const;
+
 /** Returns the checked-out commit for `lab --version`, or an empty string if git or the repository is missing. */
 function readCommit(): string {
   if (!existsSync('.git')) return '';
@@ -66,5 +69,5 @@ export default defineConfig([
     },
   },
   // The library's type declarations.
-  { ...common, entry: ['src/index.ts'], dts: { dtsOnly: true }, clean: false },
+  { ...common, entry: ['src/index.ts'], dts: { dtsOnly: true, ...nativeCompiler }, clean: false },
 ]);
