@@ -63,7 +63,7 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
 
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
- * addresses, and access to the lab's network. The caller must close any tunnel.
+ * addresses, and access to the lab's network. The caller must close it.
  * @param sshOptions - extra options for `ssh` and `scp`
  */
 export async function prepareTestEnvironment(
@@ -101,8 +101,15 @@ export async function prepareTestEnvironment(
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
   };
-  return { env, wrap: (argv) => argv, ...network };
+  return { env, ...(network ?? ownNetwork) };
 }
+
+/** The access of a program that runs in this machine's network. */
+export const ownNetwork: NetworkAccess = {
+  wrap: (argv) => argv,
+  wrapStandalone: (argv) => Promise.resolve(argv),
+  close() {},
+};
 
 /** Removes the proxy variables: a proxy cannot reach the guests, and the sandbox network cannot reach a proxy. */
 export const omitProxyVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
@@ -121,8 +128,8 @@ function getLabVariables(session: ResolvedSession) {
  * @returns the script's path
  */
 export async function writeClientLauncher(context: LabContext): Promise<string> {
-  const { env, wrap, tunnel } = await prepareTestEnvironment(context);
-  tunnel?.close();
+  const { env, wrapStandalone, close } = await prepareTestEnvironment(context);
+  close();
   const directory = getTestDirectory(context);
   // The user's own variables may hold secrets, so the script inherits them instead. It outlives the lock.
   const variables = Object.entries(env).filter(
@@ -130,8 +137,7 @@ export async function writeClientLauncher(context: LabContext): Promise<string> 
   );
   const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
   const inEnv: Argv = ['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)];
-  // lab's own tunnel does not outlive this command.
-  const argv = tunnel ? await tunnel.wrapStandalone(inEnv) : wrap(inEnv);
+  const argv = await wrapStandalone(inEnv);
   const path = resolve(directory, '../run-client');
   await writeFile(`${path}.values`, renderShellVariables({ wrapper: quoteArgv(argv) }));
   await writeFile(path, runClientScript, { mode: 0o755 });
