@@ -24,6 +24,18 @@ const common = {
 /** TypeScript 7 is several times as fast as version 6, which ESLint still needs as `typescript`. */
 const nativeCompiler = { generator: 'tsgo', tsgo: { moduleUrl: import.meta.resolve('@typescript/native') } } as const;
 
+/**
+ * Each of these chunks holds the named modules and all that they import. Node spends longer on resolving and linking
+ * many small chunks than on loading code that a command does not need.
+ */
+const chunkGroups = [
+  // These are loaded before the compile cache is enabled.
+  { name: 'entry', test: /src\/util\/private-directory\.ts$/ },
+  // `lab --help` needs only these.
+  { name: 'start', test: /src\/(model\/(errors|redact|hint|host)|util\/(text|version))\.ts$/ },
+  { name: 'core', test: /src\/(api\/(up|status)|labs\/(open|existing-lab)|hosts\/connection-pool)\.ts$/ },
+];
+
 /** Returns the checked-out commit for `lab --version`, or an empty string if git or the repository is missing. */
 function readCommit(): string {
   if (!existsSync('.git')) return '';
@@ -61,6 +73,10 @@ export default defineConfig([
     deps: { alwaysBundle: bundledDependencies, neverBundle: ['#simulator'], onlyBundle: false },
     // yaml's browser build is the same code in ES module form, which allows tree shaking.
     alias: { yaml: resolve('node_modules/yaml/browser/index.js') },
+    outputOptions: {
+      codeSplitting: { groups: chunkGroups },
+      comments: { legal: true, annotation: false, jsdoc: false },
+    },
     dts: false,
     define: { BUILT_COMMIT: JSON.stringify(readCommit()) },
     hooks: {
