@@ -19,6 +19,8 @@ import { type ClusterProblem, formatProblemFix, listErrors } from '../drivers/cl
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import type { UnfinishedRun } from '../engine/journal.ts';
+import { createCachedReaders } from '../engine/readers.ts';
+import type { HostReaders } from '../model/step.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { decodeText } from '../model/change.ts';
@@ -124,13 +126,16 @@ async function collectStatus(context: LabContext): Promise<Status> {
   const drivers = getDrivers(lab);
   await notifyIfNeverProvisioned(context);
   await warnIfOtherCreator(context);
-  const readings = await Promise.all(lab.guests.map((guest) => readGuest(context, guest))).catch((error: unknown) => {
-    if (error instanceof NotReadyError) return undefined; // The sandbox is not running.
-    throw error;
-  });
+  const on = createCachedReaders(hosts);
+  const readings = await Promise.all(lab.guests.map((guest) => readGuest(context, on, guest))).catch(
+    (error: unknown) => {
+      if (error instanceof NotReadyError) return undefined; // The sandbox is not running.
+      throw error;
+    },
+  );
   const guests = readings ?? [];
   const views = guests.flatMap(({ guest, cluster: view }) => (view ? { guest: guest.name, view } : []));
-  const serviceView = readings && (await drivers.cluster.service?.view((name) => hosts.host(name)));
+  const serviceView = readings && (await drivers.cluster.service?.view(on));
   const cluster = serviceView ?? findPrimaryView(views)?.view;
   const membership = getMembership(lab, readings, cluster);
   const hostWithGuest = readings && lab.guests.find(({ host }) => !unreachableHosts.has(host))?.host;
@@ -142,7 +147,7 @@ async function collectStatus(context: LabContext): Promise<Status> {
   const [sharedFilesystem, problems, guestWarnings, unfinished, restoring, saving, faults, accelerator] =
     await Promise.all([
       readSharedFilesystem(context, reachable),
-      readProblems(context, serviceView ? { view: serviceView } : { ...findPrimaryView(views) }, reachable),
+      readProblems(lab, on, serviceView ? { view: serviceView } : { ...findPrimaryView(views) }, reachable),
       readGuestWarnings(context, guests),
       journal.findUnfinishedRun(),
       readInterruptedRestore(context),
@@ -252,8 +257,8 @@ async function readDownStatus(
 }
 
 /** @throws NotReadyError if the sandbox is not running */
-async function readGuest(context: LabContext, guest: Guest) {
-  const { hosts, lab, unreachableHosts } = context;
+async function readGuest(context: LabContext, on: HostReaders['on'], guest: Guest) {
+  const { lab, unreachableHosts } = context;
   const { name, host, address } = guest;
   const drivers = getDrivers(lab);
   const state = unreachableHosts.has(host) ? 'unknown' : await readGuestState(context, guest);
@@ -262,7 +267,7 @@ async function readGuest(context: LabContext, guest: Guest) {
   if (!isDomainAlive(state)) return { guest: { ...base, system: 'off' }, isStateKnown: true, cluster: undefined };
   if (state === 'paused') return { guest: { ...base, system: 'unreachable' }, isStateKnown: false, cluster: undefined };
   try {
-    const system = hosts.host(name);
+    const system = on(name);
     const [{ message }, cluster] = await Promise.all([
       drivers.system.bootState(system),
       guest.cluster ? drivers.cluster.view(system) : undefined,
@@ -349,12 +354,12 @@ function describePartitions(views: readonly NodeView[]): readonly string[] {
 
 /** Returns undefined if no cluster is running. */
 async function readProblems(
-  { lab, hosts }: LabContext,
+  lab: Lab,
+  on: HostReaders['on'],
   { guest, view }: Partial<NodeView>,
   responding: readonly string[],
 ): Promise<readonly ClusterProblem[] | undefined> {
   if (!view) return undefined;
-  const on = (name: string) => hosts.host(name);
   // The cluster needs some seconds to notice that a guest is off or frozen.
   const online = view.troubles ? view.online : view.online.filter((name) => responding.includes(name));
   const host = on(guest ?? getPrimaryGuest(filterLabToNodes(lab)).name);

@@ -28,21 +28,28 @@ export interface ReadContext {
 
 /** Creates the read-only host accessors that are passed to a step. */
 export function createStepReaders(step: Step, readContext: Omit<ReadContext, 'evidenceStore'>): HostReaders {
-  const on = (name: HostName) => createReader(name, step, readContext);
+  const gate = (host: HostName) => readContext.gate(host, step);
+  const on = (name: HostName) => createReader(name, { ...readContext, gate });
   return { host: on(step.on), on };
+}
+
+/** Returns a host lookup that performs each read only once, for a command that reports a single moment. */
+export function createCachedReaders(hosts: Pick<HostPool, 'host'>): HostReaders['on'] {
+  const readCache = new Map<string, Promise<unknown>>();
+  return (name) => createReader(name, { hosts, readCache });
+}
+
+interface ReaderOptions extends Pick<ReadContext, 'hosts' | 'overlay' | 'readCache'> {
+  readonly gate?: (host: HostName) => Promise<void>;
 }
 
 /**
  * Returns an object with only the `HostReader` methods, so that a step cannot write by accident while planning.
  * Reads are served from `overlay` if possible. Otherwise they wait for `gate` and go through `readCache`.
  */
-function createReader(
-  name: HostName,
-  step: Step,
-  { hosts, gate, overlay, readCache }: Omit<ReadContext, 'evidenceStore'>,
-): HostReader {
+function createReader(name: HostName, { hosts, gate, overlay, readCache }: ReaderOptions): HostReader {
   const readOnce = async <T>(keyParts: readonly string[], read: (host: HostReader) => Promise<T>): Promise<T> => {
-    await gate(name, step);
+    await gate?.(name);
     const key = `${name}\0${keyParts.join('\0')}`;
     const result = (readCache?.get(key) as Promise<T> | undefined) ?? read(hosts.host(name));
     readCache?.set(key, result);

@@ -1,6 +1,6 @@
 import { type BasicChange, type Change, command, wait } from '../../../model/change.ts';
 import { LabError } from '../../../model/errors.ts';
-import type { Host, HostName, HostReader } from '../../../model/host.ts';
+import type { CommandResult, Host, HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import {
   getChildElements,
@@ -244,9 +244,15 @@ export const crmMonArgv = ['crm_mon', '-1', '--output-as=xml'] as const;
 
 const failCountArgv = [...crmMonArgv, '--exclude=all', '--include=failcounts'] as const;
 
+/** Runs crm_mon(8) unless the CIB has no fail count. Most callers read the CIB anyway, and share that read. */
+async function readFailCounts(host: Pick<HostReader, 'read'>): Promise<CommandResult | undefined> {
+  const cib = await host.read(['cibadmin', '-Q']);
+  return cib.code === 0 && !cib.stdout.includes('"fail-count-') ? undefined : host.read(failCountArgv);
+}
+
 /**
  * Reads one node's view of the cluster. Returns undefined if the node is not running Pacemaker.
- * @param withAllFailCounts - runs a second command. Set it to decide whether a resource has failed
+ * @param withAllFailCounts - also reads the CIB. Set it to decide whether a resource has failed
  */
 export async function readPacemakerState(
   host: Pick<HostReader, 'read'>,
@@ -254,7 +260,7 @@ export async function readPacemakerState(
 ): Promise<PacemakerState | undefined> {
   const [state, counts] = await Promise.all([
     host.read(crmMonArgv),
-    withAllFailCounts ? host.read(failCountArgv) : undefined,
+    withAllFailCounts ? readFailCounts(host) : undefined,
   ]);
   return state.code === 0 && !counts?.code ? parseCrmMon(state.stdout, counts?.stdout) : undefined;
 }
