@@ -19,9 +19,19 @@ const defaults = `<rsc_defaults><meta_attributes id="for-addresses">
   <rule id="is-address" score="INFINITY"><rsc_expression id="agent" type="IPaddr2"/></rule>
   <nvpair id="address-threshold" name="migration-threshold" value="1"/></meta_attributes></rsc_defaults>`;
 
-beforeAll(async () => {
+function writeLab(more = '') {
   const files = buildPacemakerLab({ resources });
-  lab.write({ ...files, 'resources.xml': (files['resources.xml'] ?? '').replace('</configuration>', `${defaults}$&`) });
+  const xml = (files['resources.xml'] ?? '').replace('</configuration>', `${defaults}${more}$&`);
+  lab.write({ ...files, 'resources.xml': xml });
+}
+
+function upWithProperty(name: string, value: string) {
+  writeLab(`<crm_config>${renderNvpairs('cluster_property_set', 'own', `${name}=${value}`)}</crm_config>`);
+  return lab.run('up', '--yes');
+}
+
+beforeAll(async () => {
+  writeLab();
   await lab.mustRun('up');
 });
 afterAll(() => lab.mustRun('destroy', '--yes'));
@@ -40,6 +50,23 @@ test('an agent whose parameters come from a rule is probed and tested', async ()
   expect(findings, all).toEqual([]);
   expect(results.map(({ scenario }) => scenario)).toEqual(expect.arrayContaining(['standby', 'start-stop']));
   expect(exitCode).toBe(0);
+});
+
+test('a property that Pacemaker would ignore is refused as invalid input', async () => {
+  const { exitCode, all } = await upWithProperty('fence-remote-without-quorum', 'true');
+
+  expect(all).toMatch(/resources\.xml:\d+: the guests' Pacemaker \S+ ignores fence-remote-without-quorum/);
+  expect(exitCode, all).toBe(2);
+});
+
+test('if the file disables fencing, the hints name it, and following them enables fencing', async () => {
+  const fix = 'apply resources.xml once it sets fencing-enabled to true';
+
+  expect((await upWithProperty('fencing-enabled', 'false')).all).toContain(fix);
+  expect((await lab.run('doctor')).all).toContain(fix);
+
+  await upWithProperty('fencing-enabled', 'true');
+  await lab.mustRun('doctor');
 });
 
 test('a resource that overrides a default target-role, and waits for an attribute, is not healthy', async () => {
