@@ -179,11 +179,12 @@ export interface NetworkAccess {
    * @throws LabError if the access has been lost, since the command's failure would be blamed on the cluster
    */
   readonly wrap: (argv: Argv) => Argv;
-  /** Wraps a command so that it gains the access by itself, and so still works after `close`. */
-  readonly wrapStandalone: (argv: Argv) => Promise<Argv>;
-  readonly close: () => void;
-  /** Set if the access takes up an SSH session. */
-  readonly isTunnel?: true;
+  /** Set if the access depends on a connection of this process. */
+  readonly tunnel?: {
+    readonly close: () => void;
+    /** Wraps a command so that it opens a connection of its own. */
+    readonly wrapStandalone: (argv: Argv) => Promise<Argv>;
+  };
 }
 
 /** Runs further copies of the lab on this machine (experiment/run/worker-clusters.ts). */

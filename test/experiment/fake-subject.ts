@@ -1,5 +1,4 @@
 import { mkdirSync } from 'node:fs';
-import { ownNetwork } from '../../src/experiment/programs/test-environment.ts';
 import { join } from 'node:path';
 import type { Testbed } from '../../src/experiment/run/run-experiment.ts';
 import type { ExperimentReportInput } from '../../src/experiment/report/data.ts';
@@ -18,7 +17,7 @@ export function createFakeSubject(
   const reports = join(createTempDirectory(), 'lab-report');
   const events: TimedClusterEvent[] = [];
   const subject: Testbed = {
-    environment: () => Promise.resolve({ env: { ...process.env, ...env }, ...ownNetwork }),
+    environment: () => Promise.resolve({ env: { ...process.env, ...env }, wrap: (argv) => argv }),
     startCpuPressureMeter: () => Promise.resolve(() => Promise.resolve(undefined)),
     record(name) {
       const directory = join(reports, name);

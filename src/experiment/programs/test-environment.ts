@@ -63,7 +63,7 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
 
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
- * addresses, and access to the lab's network. The caller must close it.
+ * addresses, and access to the lab's network. The caller must close any tunnel.
  * @param sshOptions - extra options for `ssh` and `scp`
  */
 export async function prepareTestEnvironment(
@@ -101,15 +101,8 @@ export async function prepareTestEnvironment(
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
   };
-  return { env, ...(network ?? ownNetwork) };
+  return { env, wrap: (argv) => argv, ...network };
 }
-
-/** The access of a program that runs in this machine's network. */
-export const ownNetwork: NetworkAccess = {
-  wrap: (argv) => argv,
-  wrapStandalone: (argv) => Promise.resolve(argv),
-  close() {},
-};
 
 /** Removes the proxy variables: a proxy cannot reach the guests, and the sandbox network cannot reach a proxy. */
 export const omitProxyVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
@@ -128,8 +121,8 @@ function getLabVariables(session: ResolvedSession) {
  * @returns the script's path
  */
 export async function writeClientLauncher(context: LabContext): Promise<string> {
-  const { env, wrapStandalone, close } = await prepareTestEnvironment(context);
-  close();
+  const { env, wrap, tunnel } = await prepareTestEnvironment(context);
+  tunnel?.close();
   const directory = getTestDirectory(context);
   // The user's own variables may hold secrets, so the script inherits them instead. It outlives the lock.
   const variables = Object.entries(env).filter(
@@ -137,7 +130,8 @@ export async function writeClientLauncher(context: LabContext): Promise<string> 
   );
   const unset = Object.keys(process.env).flatMap((name) => (name in env ? [] : ['-u', name]));
   const inEnv: Argv = ['env', ...unset, ...variables.map(([name, value = '']) => `${name}=${value}`)];
-  const argv = await wrapStandalone(inEnv);
+  // lab's own tunnel does not outlive this command.
+  const argv = tunnel ? await tunnel.wrapStandalone(inEnv) : wrap(inEnv);
   const path = resolve(directory, '../run-client');
   await writeFile(`${path}.values`, renderShellVariables({ wrapper: quoteArgv(argv) }));
   await writeFile(path, runClientScript, { mode: 0o755 });

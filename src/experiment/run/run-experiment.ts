@@ -77,7 +77,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     throw thrown instanceof InterruptedError ? addInterruptHint(thrown, experiment, report) : thrown;
   } finally {
     for (const clients of clientRuns) await clients.stop();
-    environment?.close();
+    environment?.tunnel?.close();
     ms = Date.now() - began;
     await recording.end({ ...getOutcome(), passed }, experiment.parent?.report.workers);
   }

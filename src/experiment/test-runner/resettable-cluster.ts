@@ -162,7 +162,7 @@ export function createResettableCluster(session: Session, options: ClusterOption
       record: (name) => startRecording(opened, name, calls),
       async environment() {
         const environment = await prepareTestEnvironment(opened, await buildSshMultiplexingArgs());
-        if (environment.isTunnel) await closeIdleSessions(opened);
+        if (environment.tunnel) await closeIdleSessions(opened);
         return { ...environment, env: { ...environment.env, LAB_CALLS: calls } };
       },
       startCpuPressureMeter: () => startCpuPressureMeter(opened),

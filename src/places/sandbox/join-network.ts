@@ -2,8 +2,6 @@ import type { LabContext } from '../../labs/context.ts';
 import type { NetworkAccess } from '../../labs/place.ts';
 import { emitNotice } from '../../labs/session.ts';
 import { getErrorMessage } from '../../model/errors.ts';
-import type { Argv } from '../../model/host.ts';
-import { holdNamespaces } from './hold-namespaces.ts';
 import { listSandboxHosts } from './host/paths.ts';
 import { getSandboxNsenterArgs, readSandboxInitPid } from './host/start.ts';
 import { openTunnel } from './tunnel/open-tunnel.ts';
@@ -26,6 +24,5 @@ export async function joinSandboxNetwork(context: LabContext, hostsPath: string)
   // Only root can enter the network namespace directly. Other users must also enter the sandbox's user namespace.
   const target = machine.isRoot ? ['--target', String(leader)] : getSandboxNsenterArgs(machine, leader);
   const withHosts = ['unshare', '--mount', 'sh', '-c', bindHostsScript, hostsPath];
-  const wrapStandalone = (argv: Argv) => Promise.resolve<Argv>(['nsenter', ...target, '--net', ...withHosts, ...argv]);
-  return holdNamespaces(wrapStandalone, { what: 'connection', hasUserNamespace: !machine.isRoot });
+  return { wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
 }

@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
-import { ownNetwork } from '../../../src/experiment/programs/test-environment.ts';
 import { createUserTestExperiment } from '../../../src/experiment/test-runner/user-test.ts';
 import type { TestRun } from '../../../src/experiment/test-runner/runs.ts';
 import type { TimedClusterEvent } from '../../../src/experiment/history/events.ts';
@@ -15,7 +14,7 @@ const failed = (operation: string, output: string): TimedClusterEvent => {
 test('a failed test’s verdict includes output from a failed start but not a failed monitor', async () => {
   const path = join(createTempDirectory(), 'test.sh');
   writeFileSync(path, '#!/bin/sh\necho no answer; exit 1\n', { mode: 0o755 });
-  const environment = { env: process.env, ...ownNetwork };
+  const environment = { env: process.env, wrap: <T>(argv: T) => argv };
   const { scenario } = createUserTestExperiment({ path, seed: 1, logs: 'test' } as TestRun, {
     within: 60_000,
   });

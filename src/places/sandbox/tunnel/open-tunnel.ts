@@ -1,11 +1,13 @@
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { hasExited, startProgram, unrefChildProcess } from '../../../hosts/programs.ts';
 import { getSharedConnectionName, sshRelayVariable } from '../../../hosts/ssh.ts';
+import { LabError } from '../../../model/errors.ts';
 import type { Argv } from '../../../model/host.ts';
 import { toInlineScript } from '../../../model/sh.ts';
 import { quoteArgv } from '../../../model/quote.ts';
 import type { LabContext } from '../../../labs/context.ts';
 import type { NetworkAccess } from '../../../labs/place.ts';
-import { holdNamespaces } from '../hold-namespaces.ts';
 import enterTunnelScript from './enter-tunnel.pl';
 import serveTunnelScript from './serve-tunnel.pl';
 
@@ -53,9 +55,21 @@ async function buildTunnelArgv(context: LabContext, hostsPath: string, argv: Arg
  * @throws LabError if either end cannot be set up
  */
 export async function openTunnel(context: LabContext, hostsPath: string): Promise<NetworkAccess> {
+  const child = startProgram(await buildTunnelArgv(context, hostsPath, ['sh', '-c', 'echo ready; exec cat']));
+  let errors = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
+  const describeFailure = () => errors.trim().replaceAll('\n', '; ') || 'the connection was closed';
+  const isOpen = await Promise.race([once(child.stdout, 'data').then(() => true), child.then(() => false)]);
+  if (!isOpen) throw new LabError(`cannot open a tunnel to the lab's network: ${describeFailure()}`);
+  unrefChildProcess(child);
   const user = getUserPrefix();
-  const options = { what: 'tunnel', hasUserNamespace: user.length > 0 };
-  const held = await holdNamespaces((argv) => buildTunnelArgv(context, hostsPath, argv), options);
   const relay = await readRelayPrefix(context);
-  return { ...held, isTunnel: true, wrap: (argv) => held.wrap([...user, ...relay, ...argv]) };
+  const namespaces = [...(user.length > 0 ? ['--user', '--preserve-credentials'] : []), '--net', '--mount', '--wd'];
+  return {
+    wrap(argv) {
+      if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
+      return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...relay, ...argv];
+    },
+    tunnel: { close: () => child.stdin.end(), wrapStandalone: (argv) => buildTunnelArgv(context, hostsPath, argv) },
+  };
 }
