@@ -33,6 +33,8 @@ const chunkGroups = [
   { name: 'entry', test: /src\/util\/private-directory\.ts$/ },
   // `lab --help` needs only these.
   { name: 'start', test: /src\/(model\/(errors|redact|hint|host)|util\/(text|version))\.ts$/ },
+  // client-server.js must stay small, and adds only these.
+  { name: 'programs', test: /src\/experiment\/programs\/run-program\.ts$/ },
   { name: 'core', test: /src\/(api\/(up|status)|labs\/(open|existing-lab)|hosts\/connection-pool)\.ts$/ },
 ];
 
@@ -69,7 +71,12 @@ export default defineConfig([
     name: 'program',
     // Type declarations dominate the build time, so `npm test` builds only the program and keeps the old ones.
     clean: ['dist/*', '!dist/index.d.ts'],
-    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'src/places/simulator/index.ts' },
+    entry: {
+      lab: 'src/cli/lab.ts',
+      index: 'src/index.ts',
+      simulator: 'src/places/simulator/index.ts',
+      'client-server': 'src/experiment/programs/client-server.ts',
+    },
     deps: { alwaysBundle: bundledDependencies, neverBundle: ['#simulator'], onlyBundle: false },
     // yaml's browser build is the same code in ES module form, which allows tree shaking.
     alias: { yaml: resolve('node_modules/yaml/browser/index.js') },

@@ -181,6 +181,8 @@ export interface NetworkAccess {
   readonly wrap: (argv: Argv) => Argv;
   /** Set if the access depends on a connection of this process. */
   readonly tunnel?: {
+    /** @throws LabError if the access has been lost */
+    readonly assertOpen: () => void;
     readonly close: () => void;
     /** Wraps a command so that it opens a connection of its own. */
     readonly wrapStandalone: (argv: Argv) => Promise<Argv>;

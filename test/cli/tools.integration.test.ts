@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { renderSshConfig } from '../../src/api/ssh-config.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
-import { buildSshMultiplexingArgs } from '../../src/experiment/programs/test-environment.ts';
+import { buildSshMultiplexingArgs } from '../../src/experiment/programs/shared-logins.ts';
 import { createTempDirectory } from './process.ts';
 
 test("ssh accepts each guest's configuration", async () => {

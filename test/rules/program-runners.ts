@@ -7,7 +7,8 @@ import { assertGuestProgramsRunnable } from '../../src/api/preflight/guest-progr
 import { healthCheckArgv } from '../../src/drivers/clusters/service/health.ts';
 import { parseLab } from '../../src/labs/parse-lab.ts';
 import { resolveClientConfig } from '../../src/experiment/clients/client-options.ts';
-import { assertRunnableProgram, runUserProgram } from '../../src/experiment/programs/run-program.ts';
+import { assertRunnableProgram } from '../../src/experiment/programs/runnable.ts';
+import { runUserProgram } from '../../src/experiment/programs/run-program.ts';
 import { Subreaper } from '../../src/experiment/check/agents/subreaper.ts';
 import { omitProxyVariables } from '../../src/experiment/programs/test-environment.ts';
 import { getErrorMessage } from '../../src/model/errors.ts';

@@ -1,7 +1,7 @@
 import { toCliArgs } from '../../labs/session.ts';
 import type { Lab } from '../../config/lab.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { assertRunnableProgram } from '../programs/run-program.ts';
+import { assertRunnableProgram } from '../programs/runnable.ts';
 
 /** The `--write`, `--read` and `--max-downtime` options. */
 export interface ClientOptions {

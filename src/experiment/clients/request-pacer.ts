@@ -17,8 +17,14 @@ const outageIntervalMs = 250;
 /** A request that takes this long is probably caught in an outage, unless its kind is always slow. */
 const hangMs = 1000;
 
-/** A request uses about this fraction of the time until the next one. */
+/** A request uses at most about this fraction of the time until the next one. */
 const cpuShare = 1 / 3;
+
+/** Requests that are this frequent time an outage well enough, so half of that share does for them. */
+const preciseIntervalMs = 200;
+
+/** More writes make a loss easier to find. Reads alone only time an outage, so the probe's rate is enough. */
+const minIntervalMs = { writes: 30, reads: 100 };
 
 /** How many of the latest responses show how long a request usually takes. Reads slow down as the data grows. */
 const recentCount = 5;
@@ -26,11 +32,18 @@ const recentCount = 5;
 /**
  * Returns the time from the start of one request to the start of the next in the same stream. The clients share the
  * CPUs with the guests, so without a rate limit they would slow down the failover that they measure. The fastest
- * request approximates the CPU time of one, so the clients use about a third of a CPU, or more at the minimum rate.
+ * request approximates the CPU time of one, so they use a sixth to a third of a CPU, or more at the minimum rate.
  * @param hasRecovered - set if there is no failover left to slow down, and a verdict only needs more successes
  */
-export const getRequestIntervalMs = (fastestRequestMs: number, hasRecovered = false): number =>
-  Math.min(500, Math.max(30, hasRecovered ? fastestRequestMs : fastestRequestMs / cpuShare));
+export function getRequestIntervalMs(
+  fastestRequestMs: number,
+  { hasWriter = true, hasRecovered = false } = {},
+): number {
+  const paceMs = fastestRequestMs / cpuShare;
+  const usualMs = Math.max(paceMs, Math.min(2 * paceMs, preciseIntervalMs));
+  const intervalMs = hasRecovered ? Math.min(usualMs, Math.max(fastestRequestMs, minIntervalMs.reads)) : usualMs;
+  return Math.min(500, Math.max(hasWriter ? minIntervalMs.writes : minIntervalMs.reads, intervalMs));
+}
 
 /** The requests of one kind. Times are in milliseconds since the clients started. */
 class PacedStream {
@@ -91,7 +104,8 @@ export class RequestPacer {
 
   /** How long to wait between two calls of `listDueKinds`. */
   get intervalMs(): number {
-    return getRequestIntervalMs(this.#fastestMs, this.isMeasuring && this.#wasLastRequestAnswered);
+    const hasRecovered = this.isMeasuring && this.#wasLastRequestAnswered;
+    return getRequestIntervalMs(this.#fastestMs, { hasWriter: this.#hasWriter, hasRecovered });
   }
 
   /** Returns the kinds of request to start now. */

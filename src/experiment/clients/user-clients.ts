@@ -1,6 +1,8 @@
 import { relative, resolve } from 'node:path';
 import { findAgentErrorLines } from '../history/error-lines.ts';
-import { runUserProgram } from '../programs/run-program.ts';
+import type { ClientRunner } from '../programs/client-runner.ts';
+import { maxSharedRequests } from '../programs/shared-logins.ts';
+import type { Argv } from '../../model/host.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import type { ClientConfig } from './client-options.ts';
 import { requestTimeoutMs } from './request-pacer.ts';
@@ -23,16 +25,24 @@ const maxErrorCharacters = 20_000;
  */
 export function startUserClients(
   { write, read, maxDowntime }: ClientConfig,
-  { env, wrap }: TestEnvironment,
+  { env }: TestEnvironment,
+  runner: ClientRunner,
   log: (line: JepsenHistoryLine) => void,
   signal?: AbortSignal,
 ): Promise<RunningClients> {
-  // Clear LAB_CALLS so that the report does not list the clients' ssh calls as test activity.
-  const clientEnv = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
+  let freeSessions = maxSharedRequests;
+  async function run(argv: Argv) {
+    // Clear LAB_CALLS so that the report does not list the clients' ssh calls as test activity.
+    const runAs = (LAB_CLIENT: string) =>
+      runner.run({ argv, env: { LAB_CALLS: '', LAB_CLIENT }, timeoutMs: requestTimeoutMs });
+    if (freeSessions === 0) return runAs('unshared');
+    freeSessions--;
+    return runAs('shared').finally(() => freeSessions++);
+  }
   const sendRequest: ClientRequestSender = async (number) => {
-    const argv =
-      number === undefined ? wrap([resolve(read)]) : wrap([resolve(assertDefined(write, 'a writer')), String(number)]);
-    const { failure, lastLine, stdout, stderr } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal);
+    const argv: Argv =
+      number === undefined ? [resolve(read)] : [resolve(assertDefined(write, 'a writer')), String(number)];
+    const { failure, lastLine, stdout, stderr } = await run(argv);
     // Warnings on stderr are no part of a response.
     if (failure === undefined) return { answered: true, message: stdout };
     // The last line is often only advice, such as psql's "Is the server running on that host?".

@@ -1,23 +1,14 @@
-import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { assertNotInterrupted } from '../../labs/session.ts';
 import { onOutputEnd } from '../../hosts/output-timeout.ts';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
-import { quoteShellWord } from '../../model/quote.ts';
-import {
-  assertUnixText,
-  readFirstLine,
-  parseShebangInterpreter,
-  maxUserProgramOutputBytes,
-  outputLimitMessage,
-} from '../../util/user-program.ts';
-import { invalidInput } from '../../model/errors.ts';
+import { InterruptedError } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { formatElapsed } from '../../util/text.ts';
-import { registerFileSecrets } from '../../config/lab-secrets.ts';
+import { maxUserProgramOutputBytes, outputLimitMessage } from '../../util/user-program.ts';
 
-interface ProgramResult {
+/* client-server.ts loads this file, so it must import little. */
+
+export interface ProgramResult {
   /** How the program failed, such as `exit code 1`. Undefined if it exited with 0. */
   readonly failure?: string;
   /** The last line of output, if the program exited with an error. */
@@ -41,7 +32,7 @@ export async function runUserProgram(
   signal?: AbortSignal,
   onLine?: (text: string) => void,
 ): Promise<ProgramResult> {
-  assertNotInterrupted({ signal });
+  if (signal?.aborted) throw new InterruptedError('interrupted');
   const child = startProgram(argv, { env, extendEnv: false, stdin: 'ignore' });
   const kill = () => killProcessGroup(child.pid, 'SIGKILL');
   const streams = [child.stdout, child.stderr];
@@ -66,7 +57,7 @@ export async function runUserProgram(
   onOutputEnd(child.nodeChildProcess, () => streams.forEach((stream) => stream.destroy()));
   const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
-  assertNotInterrupted({ signal });
+  if (signal?.aborted) throw new InterruptedError('interrupted');
   flushLines?.();
   if (child.pid === undefined) return { ...output, failure: `failed to start: ${originalMessage}` };
   if (length > maxUserProgramOutputBytes) return { ...output, failure: outputLimitMessage };
@@ -111,39 +102,4 @@ function forwardLines(streams: readonly Readable[], onLine: (text: string) => vo
     if (count > outputLimits.first + outputLimits.last) onLine('… (lines omitted)');
     for (const line of tail) onLine(line);
   };
-}
-
-/** Returns whether the current user may execute a file. */
-export function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false; // access(2) reports denial as an error.
-  }
-}
-
-/**
- * Checks a test or client. Any secrets in it are redacted from now on.
- * @throws InvalidInputError if lab cannot run this file
- */
-export function assertRunnableProgram(path: string): void {
-  if (!existsSync(path)) throw invalidInput(path, 'no such file', 'specify the path to an executable');
-  if (statSync(path).isDirectory()) throw invalidInput(path, 'is a directory', 'specify the executables inside it');
-  if (!isExecutable(path)) throw invalidInput(path, 'is not executable', `chmod +x ${quoteShellWord(path)}`);
-  assertUnixText(path);
-  registerFileSecrets(path);
-  const interpreter = parseShebangInterpreter(readFirstLine(path));
-  // `lab` is always on a test's PATH.
-  if (interpreter === undefined || interpreter === 'lab') return;
-  const directories = [...(process.env.PATH ?? '/usr/bin:/bin').split(':'), '/usr/sbin', '/sbin'];
-  const paths = interpreter.includes('/')
-    ? [interpreter]
-    : directories.map((directory) => join(directory, interpreter));
-  if (!paths.some(isExecutable))
-    throw invalidInput(
-      path,
-      `interpreter ${interpreter} is not installed on this machine`,
-      'install it or correct the shebang line',
-    );
 }

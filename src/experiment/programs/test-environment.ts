@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -8,12 +7,11 @@ import { getHostAddressOrDefault, type Lab, scopeLabToHost } from '../../config/
 import { renderHostsLine } from '../../config/nodes.ts';
 import { listLockTokens, lockTokenVariable } from '../../labs/lab-lock.ts';
 import type { ResolvedSession } from '../../labs/session.ts';
-import { startProgram } from '../../hosts/programs.ts';
 import { quoteArgv, renderShellVariables } from '../../model/quote.ts';
-import { controlSocketPath } from '../../hosts/ssh.ts';
 import { getUsername } from '../../labs/creator-file.ts';
 import { sshDirectoryPath } from '../../labs/registry.ts';
 import type { Argv } from '../../model/host.ts';
+import { renderClientMultiplexing } from './shared-logins.ts';
 import logCallScript from './log-call.sh';
 import runClientScript from './run-client.sh';
 import type { LabContext } from '../../labs/context.ts';
@@ -29,21 +27,6 @@ const getTestDirectory = ({ journal }: LabContext) => join(sshDirectoryPath(jour
 
 /** Returns the log file for `lab`, `ssh` and `scp` calls. They are only logged if LAB_CALLS points to it. */
 export const getCallLogPath = (context: LabContext): string => join(getTestDirectory(context), 'calls');
-
-/**
- * Returns ssh(1) options that make a test share one connection per guest, since connecting to an emulated guest
- * takes seconds. Each test has its own connections because the guests are reset between tests. A connection to a
- * fenced guest times out within 15 s.
- */
-export async function buildSshMultiplexingArgs(): Promise<readonly string[]> {
-  // ssh may not be installed, in which case tests can still use `lab ssh`.
-  const { stderr } = await startProgram(['ssh', '-V'], { buffer: true });
-  // Before OpenSSH 8.5, the control master holds stderr open, so `$(ssh molly ls 2>&1)` would block until it exits.
-  if (/^OpenSSH_([1-7]\.|8\.[0-4])/.test(stderr)) return [];
-  const path = `ControlPath="${controlSocketPath(`${randomBytes(4).toString('hex')}-%C`)}"`;
-  const settings = [path, 'ControlMaster=auto', 'ControlPersist=10', 'ServerAliveInterval=5', 'ServerAliveCountMax=2'];
-  return settings.flatMap((setting) => ['-o', setting]);
-}
 
 /**
  * Renders /etc/hosts for tests in a sandbox's network namespace. The first match wins, so the local hostname
@@ -71,7 +54,7 @@ export async function prepareTestEnvironment(
   sshOptions: readonly string[] = [],
 ): Promise<TestEnvironment> {
   const { session, lab } = context;
-  const { path: config } = await writeSshConfig(context);
+  const { path: config, text: configText } = await writeSshConfig(context);
   const directory = getTestDirectory(context);
   await mkdir(directory, { recursive: true });
   const hostsPath = join(directory, 'hosts');
@@ -81,13 +64,21 @@ export async function prepareTestEnvironment(
   );
   const network = await context.place.capabilities.joinNetwork?.(context, hostsPath);
   // Inside the sandbox network, ssh can reach the guests directly.
-  const ssh = ['-F', config, ...(network ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
+  const direct = network ? ['-o', 'ProxyCommand=none'] : [];
+  // A ProxyCommand is killed with the request that started it, so only direct connections can be shared.
+  const clientConfig = join(directory, 'client-config');
+  await writeFile(clientConfig, (network ? await renderClientMultiplexing(lab) : '') + configText, { mode: 0o600 });
   const baseEnv = session.env ?? process.env;
   // On Debian, a regular user's PATH omits the directories that contain tools such as ip(8).
   const path = `${baseEnv.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
-  const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
-  for (const [name, argv] of Object.entries(programs)) {
-    await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, program: quoteArgv(argv) }));
+  const toSshCommands = (name: string) => ({
+    program: quoteArgv([name, '-F', config, ...direct, ...sshOptions]),
+    client_program: quoteArgv([name, '-F', clientConfig, ...direct]),
+  });
+  const labCommands = session.program && { lab: { program: quoteArgv(session.program) } };
+  const wrappers = { ...labCommands, ssh: toSshCommands('ssh'), scp: toSshCommands('scp') };
+  for (const [name, commands] of Object.entries(wrappers)) {
+    await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, ...commands }));
     await writeFile(join(directory, name), logCallScript, { mode: 0o755 });
   }
   const env = {

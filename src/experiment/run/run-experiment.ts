@@ -7,6 +7,7 @@ import { mergeClientActivity } from '../report/client-activity.ts';
 import { startUserClients } from '../clients/user-clients.ts';
 import { AnomalyError, type Experiment, type ExperimentRunner, type ExperimentResult } from './experiment.ts';
 import type { Recording } from './recording.ts';
+import { type ClientRunner, startClientRunner } from '../programs/client-runner.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import { describeClusterEvent } from '../history/events.ts';
 import { writeTrackedFile, appendToTrackedFile } from '../report/manifest.ts';
@@ -35,6 +36,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const warnings: string[] = [];
   const clientRuns: RunningClients[] = [];
   let environment: TestEnvironment | undefined;
+  let clientRunner: ClientRunner | undefined;
   const getOutcome = () => {
     const histories = clientRuns.map(({ history }) => history);
     return { ...contents, output, failures, command, seed, clients: mergeClientActivity(histories, began) };
@@ -59,7 +61,9 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     environment: async () => (environment ??= await testbed.environment()),
     async startClients(config) {
       const log = createJepsenLog(directory, clientRuns.length + 1);
-      const clients = await startUserClients(config, await runner.environment(), log, testbed.signal);
+      const opened = await runner.environment();
+      clientRunner ??= await startClientRunner(opened, testbed.signal);
+      const clients = await startUserClients(config, opened, clientRunner, log, testbed.signal);
       clientRuns.push(clients);
       return clients;
     },
@@ -76,7 +80,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   } catch (thrown) {
     throw thrown instanceof InterruptedError ? addInterruptHint(thrown, experiment, report) : thrown;
   } finally {
-    for (const clients of clientRuns) await clients.stop();
+    await Promise.all(clientRuns.map((clients) => clients.stop())).finally(clientRunner?.close);
     environment?.tunnel?.close();
     ms = Date.now() - began;
     await recording.end({ ...getOutcome(), passed }, experiment.parent?.report.workers);

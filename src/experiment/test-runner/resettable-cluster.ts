@@ -23,7 +23,8 @@ import { InvalidInputError, isExpectedFailure, ClusterStartError, RunFailedError
 import type { StepEvent } from '../../model/event.ts';
 import { startRecording } from '../run/recording.ts';
 import type { Testbed } from '../run/run-experiment.ts';
-import { buildSshMultiplexingArgs, getCallLogPath, prepareTestEnvironment } from '../programs/test-environment.ts';
+import { buildSshMultiplexingArgs } from '../programs/shared-logins.ts';
+import { getCallLogPath, prepareTestEnvironment } from '../programs/test-environment.ts';
 import { startCpuPressureMeter } from '../observer/cpu-pressure.ts';
 import { buildUpChapters } from '../../api/up-chapters.ts';
 import { type LabContext, toQuietContext } from '../../labs/context.ts';

@@ -10,7 +10,7 @@ import { renderJunitXml, type JunitTestCase } from '../report/junit.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import { resolveClientConfig, type ClientOptions } from '../clients/client-options.ts';
 import type { ExperimentResult } from '../run/experiment.ts';
-import { assertRunnableProgram } from '../programs/run-program.ts';
+import { assertRunnableProgram } from '../programs/runnable.ts';
 import { runExperiment, type Testbed } from '../run/run-experiment.ts';
 import { createUserTestExperiment, type TestClients, prepareTestClients } from './user-test.ts';
 import { warnIfEmulated } from '../run/testbed.ts';

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join, parse } from 'node:path';
 import { readFirstLine } from '../../util/user-program.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { isExecutable } from '../programs/run-program.ts';
+import { isExecutable } from '../programs/runnable.ts';
 
 /** One run of a test. With --repeat, a test has several. */
 export interface TestRun {

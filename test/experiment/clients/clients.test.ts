@@ -101,14 +101,20 @@ test('clients write and read, producing a Jepsen-compatible history', async () =
 
 test.for([
   { fastestMs: 1, intervalMs: 30 },
-  { fastestMs: 50, intervalMs: 150 },
+  { fastestMs: 10, intervalMs: 60 },
+  { fastestMs: 50, intervalMs: 200 },
+  { fastestMs: 100, intervalMs: 300 },
   { fastestMs: 2000, intervalMs: 500 },
 ])('requests that take $fastestMs ms start every $intervalMs ms', ({ fastestMs, intervalMs }) => {
   expect(getRequestIntervalMs(fastestMs)).toBe(intervalMs);
 });
 
 test('slow clients do not pause between requests once the service has recovered', () => {
-  expect(getRequestIntervalMs(170, true)).toBe(170);
+  expect(getRequestIntervalMs(170, { hasRecovered: true })).toBe(170);
+});
+
+test('without a writer, fast clients send ten requests per second', () => {
+  expect(getRequestIntervalMs(1, { hasWriter: false })).toBe(100);
 });
 
 test('the clients take turns, also while their requests fail at once', async () => {

@@ -65,11 +65,18 @@ export async function openTunnel(context: LabContext, hostsPath: string): Promis
   const user = getUserPrefix();
   const relay = await readRelayPrefix(context);
   const namespaces = [...(user.length > 0 ? ['--user', '--preserve-credentials'] : []), '--net', '--mount', '--wd'];
+  function assertOpen(): void {
+    if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
+  }
   return {
     wrap(argv) {
-      if (hasExited(child)) throw new LabError(`lost the tunnel to the lab's network: ${describeFailure()}`);
+      assertOpen();
       return ['nsenter', '--target', String(child.pid), ...namespaces, ...user, ...relay, ...argv];
     },
-    tunnel: { close: () => child.stdin.end(), wrapStandalone: (argv) => buildTunnelArgv(context, hostsPath, argv) },
+    tunnel: {
+      assertOpen,
+      close: () => child.stdin.end(),
+      wrapStandalone: (argv) => buildTunnelArgv(context, hostsPath, argv),
+    },
   };
 }

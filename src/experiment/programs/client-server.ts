@@ -1,0 +1,38 @@
+import { setMaxListeners } from 'node:events';
+import { InterruptedError } from '../../model/errors.ts';
+import type { Argv } from '../../model/host.ts';
+import { type ProgramResult, runUserProgram } from './run-program.ts';
+
+/* The process that client-runner.ts starts. It announces itself, then runs a program for each message. */
+
+export interface RunRequest {
+  readonly id: number;
+  readonly argv: Argv;
+  /** Added to this process's environment. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly timeoutMs: number;
+}
+
+export interface RunResponse {
+  readonly id: number;
+  readonly result: ProgramResult;
+}
+
+const disconnected = new AbortController();
+setMaxListeners(0, disconnected.signal);
+// Reading process.env is slow.
+const baseEnv = { ...process.env };
+
+async function serve({ id, argv, env, timeoutMs }: RunRequest): Promise<void> {
+  try {
+    const result = await runUserProgram(argv, { ...baseEnv, ...env }, timeoutMs, disconnected.signal);
+    process.send?.({ id, result } satisfies RunResponse);
+  } catch (error) {
+    if (!(error instanceof InterruptedError)) throw error;
+  }
+}
+
+// This kills the running programs, even if lab has been killed.
+process.on('disconnect', () => disconnected.abort());
+process.on('message', (request: RunRequest) => void serve(request));
+process.send?.('ready');
