@@ -25,3 +25,6 @@ export function getCoveredMs(spans: readonly TimeSpan[]): number {
   }
   return total;
 }
+
+/** Whether two spans have a moment in common. */
+export const overlaps = (a: TimeSpan, b: TimeSpan): boolean => a.from <= b.to && b.from <= a.to;

@@ -1,4 +1,5 @@
 import { wasFencedSince } from '../../drivers/clusters/view.ts';
+import type { TimeSpan } from '../../util/time-span.ts';
 import type { ClusterSample, FaultHistory, GuestSample, ObservationPeriod } from './fault-history.ts';
 
 /* Queries on recorded samples. This file does no I/O. */
@@ -70,4 +71,17 @@ export function hasSurvivedFenceRace(history: FaultHistory, guest: string): bool
   const last = getFaultPeriod(history)?.samples.at(-1);
   const fenced = last ? listGuestsThatLostPower(history, last) : [];
   return fenced.length > 0 && !fenced.includes(guest);
+}
+
+/** Returns the time between the two samples that show a service moving back to where it was before the fault. */
+export function findFailback(history: FaultHistory): TimeSpan | undefined {
+  const samples = history.periods.flatMap((period) => period.samples);
+  const spans = history.expectations.flatMap(({ id }) => {
+    const before = String(listFormerHolders(history, id));
+    const getHolders = (sample: ClusterSample) => String(listGuestsHoldingResource(sample, id));
+    const away = samples.findLast((sample) => getHolders(sample) !== before && getHolders(sample) !== '');
+    const back = away && samples.find((sample) => sample.at > away.at && getHolders(sample) === before);
+    return away && back && back.at > getClearedAt(history) ? { from: away.at, to: back.at } : [];
+  });
+  return spans[0];
 }

@@ -1,4 +1,4 @@
-import { type TimeSpan, getDurationMs } from '../../util/time-span.ts';
+import { type TimeSpan, getDurationMs, overlaps } from '../../util/time-span.ts';
 import type { PossibleFault } from '../history/fault-history.ts';
 import { type RequestStream, minSteadySuccesses } from '../history/requests.ts';
 import { type Outage, getMedianLatencyMs, listOutages } from './outages.ts';
@@ -66,6 +66,8 @@ interface FlappingConditions {
   readonly faults?: readonly PossibleFault[];
   /** Outages that ended earlier are never excessive. */
   readonly countsFrom?: number;
+  /** When the service was moving back to a repaired node. Such an outage is no reason to expect another. */
+  readonly failback?: TimeSpan;
 }
 
 /** Returns the downtime and brief uptime that one fault may cause. */
@@ -74,7 +76,7 @@ export const getFlappingAllowanceMs = (maxDowntimeMs: number): number =>
 
 /** Decides whether a stream flaps. */
 export function assessFlapping(stream: RequestStream, conditions: FlappingConditions): FlappingAssessment {
-  const { excusedUntil, faults = [], countsFrom = -Infinity } = conditions;
+  const { excusedUntil, faults = [], countsFrom = -Infinity, failback } = conditions;
   const { requests, maxDowntimeMs: limitMs } = stream;
   const briefMs = briefUptimeShare * limitMs;
   const exceedsAllowance = (spans: readonly TimeSpan[]) => {
@@ -85,7 +87,10 @@ export function assessFlapping(stream: RequestStream, conditions: FlappingCondit
   };
   const outages = listSubstantialOutages(stream, excusedUntil);
   const maxWatchMs = exceedsAllowance(outages) ? limitMs : briefMs;
-  const uptimes = listUptimesMs(outages.slice(-recentUptimeCount - 1)).filter((ms) => ms < maxWatchMs);
+  const last = outages.at(-1);
+  const isFailback = outages.length <= outagesPerFault && failback && last && overlaps(failback, last);
+  const recent = isFailback ? [] : outages.slice(-recentUptimeCount - 1);
+  const uptimes = listUptimesMs(recent).filter((ms) => ms < maxWatchMs);
   const watchMs = Math.min(maxWatchMs, uptimeFactor * Math.max(0, ...uptimes));
   const faultTimes = faults.flatMap((fault) => listFaultTimes(fault, outages)).toSorted((a, b) => a - b);
   const byFault = Map.groupBy(
@@ -94,6 +99,6 @@ export function assessFlapping(stream: RequestStream, conditions: FlappingCondit
   );
   return {
     excessiveOutages: [...byFault.values()].find(exceedsAllowance) ?? [],
-    hasStopped: (requests.at(-1)?.to ?? 0) - (outages.at(-1)?.to ?? -Infinity) >= watchMs,
+    hasStopped: (requests.at(-1)?.to ?? 0) - (last?.to ?? -Infinity) >= watchMs,
   };
 }

@@ -6,6 +6,8 @@ import { checkHistory } from '../../../src/experiment/verdict/checkers/all.ts';
 import { canJudgeAvailability } from '../../../src/experiment/verdict/checkers/availability.ts';
 import { buildTestHistory } from '../client-operations.ts';
 import { buildClientRun, buildPowerLoss, buildWrites, faultAt } from './measured-record.ts';
+import { buildClusterSample } from './scripted-history.ts';
+import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { exempt, judgeHistory } from './records.ts';
 
 /* Patterns have ten requests per second, and the limit is 60 s. */
@@ -129,6 +131,23 @@ test.for([
   expect(measure(flap(12, 55, 8), 134, base)?.types).toEqual(['flapping']);
   expect(measure(flap(4, 9, 2) + up(60), 26, base)).toEqual({ second: 33, types: [] });
   expect(measure(flap(30, 9, 2), 78, base)).toEqual({ second: 81, types: [] });
+});
+
+test('a second outage needs no further watching if the service moved back during it, but a third one does', () => {
+  const buildRecovery = (...states: [second: number, state: string][]) => {
+    const { periods, ...history } = buildPowerLoss();
+    const samples = states.map(([second, state]) => buildClusterSample(state, faultAt + 1000 * second));
+    const recovery = { ...assertDefined(periods.at(-1), 'a period'), at: faultAt + 15_000, samples };
+    return { ...history, periods: periods.with(-1, recovery) };
+  };
+  // The second outage lasts from 23 s to 25 s.
+  const pattern = up(1) + down(10) + up(12) + down(2);
+  const getSecond = (history: FaultHistory) => measure(pattern + up(60), 26, history)?.second;
+
+  expect(getSecond(buildRecovery([22, 'rA'], [24, 'r-'], [26, 'R-']))).toBe(28);
+  expect(getSecond(buildRecovery([22, 'rA'], [26, 'rA']))).toBe(44);
+  expect(getSecond(buildRecovery([16, 'rA'], [17, 'R-'], [26, 'R-']))).toBe(44);
+  expect(measure(flap(12, 2, 3) + up(60), 43, buildRecovery([39, 'rA'], [43, 'R-']))?.second).toBe(61);
 });
 
 test('a test that injects thirty faults in quick succession passes', () => {

@@ -1,5 +1,5 @@
 import type { FaultHistory } from '../../history/fault-history.ts';
-import { isFaultActive, getFaultPeriod, getClearedAt } from '../../history/samples.ts';
+import { isFaultActive, getFaultPeriod, getClearedAt, findFailback } from '../../history/samples.ts';
 import { type RequestStream, listRequestStreams, minSteadySuccesses } from '../../history/requests.ts';
 import { type Outage, countOutageRequests, listOutages } from '../outages.ts';
 import { sortByDuration, getDurationMs, getCoveredMs } from '../../../util/time-span.ts';
@@ -112,7 +112,7 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
   const streams = listRequestStreams(history).map((stream) => ({
     ...stream,
     outages: listOutages(stream, excusedUntil),
-    flapping: assessFlapping(stream, { excusedUntil, countsFrom }),
+    flapping: assessFlapping(stream, { excusedUntil, countsFrom, failback: findFailback(history) }),
   }));
   const isSteady = ({ requests, outages, flapping }: (typeof streams)[number]) => {
     const successes = requests.filter(({ from, answered }) => answered && from >= settledAt).length;
