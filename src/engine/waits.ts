@@ -51,7 +51,7 @@ export async function pollUntilUpToDate(
   const rerun = rerunDependencies && (() => rerunDependencies(step, reportProgress));
   const detectStall = stalls && createStallDetector(step, stalls, rerun);
   const sleep = (ms: number) => setTimeout(ms, undefined, { signal }).catch(() => signal?.throwIfAborted());
-  if (waitPolicy?.startsSlowly) await sleep(20 * minIntervalMs);
+  if (waitPolicy?.startsSlowly) await sleep(Math.min(1000, 20 * minIntervalMs));
   for (;;) {
     const checkStartedAt = performance.now();
     const assessment = await assess();

@@ -29,7 +29,7 @@ const readOnlyPrograms = [
 ];
 
 /** Read-only virsh commands. */
-const virshReads = 'list|domcapabilities|domstate|domstats|dumpxml|domid|net-list|net-dumpxml|net-dhcp-leases';
+const virshReads = 'list|domcapabilities|domstate|domstats|dumpxml|net-list|net-dumpxml|net-dhcp-leases';
 
 /**
  * The allowlist of read-only arguments for all other programs. A Reader rejects anything else, so a dry run cannot
@@ -85,8 +85,8 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   unshare: /^(--mount perl -e # read-files|--net perl -e # probe-firewall)\.pl\n/,
   // One virsh argument may contain several commands separated by `;`.
   virsh: new RegExp(`^((-c|-k) [^ ]+ |-[^ ]+ )*(${virshReads})( [^;]*)?(; *(${virshReads})( [^;]*)?)*$`),
-  xl: /^(list|info|domid)( |$)/,
-  xm: /^(list|info|domid)( |$)/,
+  xl: /^(list|info)( |$)/,
+  xm: /^(list|info)( |$)/,
 };
 
 function isReadOnly([program = '', ...args]: readonly string[]): boolean {

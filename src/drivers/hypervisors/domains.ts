@@ -23,7 +23,7 @@ import { advise, labCommand, labUp, verbatim, formatHint, labUpAdopting } from '
 /** The domain operations that differ between toolstacks. */
 export interface DomainOperations extends Pick<
   HypervisorDriver,
-  'argv' | 'readState' | 'readOwner' | 'freeMemory' | 'spareMemory' | 'bootReport'
+  'argv' | 'readState' | 'domainId' | 'readOwner' | 'freeMemory' | 'spareMemory' | 'bootReport'
 > {
   /** @throws UnmanagedObjectError if another domain uses one of this lab's names, UUIDs or MAC addresses */
   assertNoConflicts(host: HostReader, lab: Lab): Promise<void>;
@@ -171,12 +171,6 @@ export function createDomainLifecycle(tool: DomainOperations) {
     ...tool,
     isRunning,
     isOff: async ({ on }, _lab, guest) => isDomainShutOff(await readState(on(guest.host), guest)),
-
-    // virsh prints `-` for a domain that is off.
-    async domainId(host, guest) {
-      const { code, stdout } = await host.read(argv('domid', guest));
-      return code === 0 && /^\d+$/.test(stdout.trim()) ? stdout.trim() : undefined;
-    },
 
     requireNoConflicts(lab) {
       const title = 'Check for guest name, MAC or IP address conflicts';

@@ -21,7 +21,7 @@ import type { Mount } from '../../config/guest-content.ts';
 export type Accelerator = 'kvm' | 'emulation';
 
 export type DomainAction =
-  'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'undefine' | 'domid' | 'console';
+  'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'undefine' | 'console';
 
 export interface GuestStopOptions {
   /**

@@ -226,8 +226,11 @@ export class GuestObserver {
     const { lab, hosts } = this.#context;
     const { hypervisor } = getDrivers(lab);
     const host = hosts.host(this.#guest.host);
-    const state = await hypervisor.readState(host, this.#guest);
-    const domain = (isDomainAlive(state) && (await hypervisor.domainId(host, this.#guest))) || 'off';
+    const [state, id] = await Promise.all([
+      hypervisor.readState(host, this.#guest),
+      hypervisor.domainId(host, this.#guest),
+    ]);
+    const domain = (isDomainAlive(state) && id) || 'off';
     const isNew = this.#domain !== undefined && domain !== this.#domain;
     this.#domain = domain;
     if (isNew || state === 'paused') await this.disconnect();

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { filterLabToNodes } from '../../config/nodes.ts';
 import { emitNotice } from '../../labs/session.ts';
 import { getDrivers } from '../../drivers/index.ts';
@@ -58,6 +59,9 @@ const versionsCache = new WeakMap<LabContext['hosts'], string | undefined>();
 
 /** How long to wait for a guest, which an experiment may have left powered off. */
 const timeoutMs = 5000;
+
+/** How long to wait for the first node before asking the others too. */
+const headStartMs = 1000;
 
 /**
  * Starts following a lab's logs. Call this before the experiment starts.
@@ -141,17 +145,21 @@ function followHealth({ lab, hosts }: LabContext): readonly HealthFollower[] {
 }
 
 /**
- * Queries all nodes and returns the first response, since some may be powered off. If none responds, returns
- * undefined and the report omits the information.
+ * Returns the first response from any node. The others are asked only if the first is slow or fails, as it may be
+ * powered off. If none responds, returns undefined and the report omits the information.
  */
-function queryAnyNode<T>(
+async function queryAnyNode<T>(
   { lab }: LabContext,
   query: (node: HostName) => Promise<T | undefined>,
 ): Promise<T | undefined> {
-  const responses = filterLabToNodes(lab).guests.map(
-    async ({ name }) => (await query(name)) ?? Promise.reject(new Error('no answer')),
-  );
-  return Promise.any(responses).catch(() => undefined);
+  const [first = '', ...others] = filterLabToNodes(lab).guests.map(({ name }) => name);
+  const ask = async (name: HostName) => (await query(name)) ?? Promise.reject(new Error('no answer'));
+  const fromFirst = ask(first);
+  const early = await Promise.race([
+    fromFirst.catch(() => undefined),
+    setTimeout(headStartMs, undefined, { ref: false }),
+  ]);
+  return early ?? Promise.any([fromFirst, ...others.map(ask)]).catch(() => undefined);
 }
 
 async function registerClusterSecrets(context: LabContext): Promise<void> {

@@ -91,18 +91,20 @@ export function isWellFormedCib(text: string): boolean {
  * Returns the `<configuration>` element from `cibadmin -Q` output, or an empty one if there is none.
  * @throws InvalidInputError if the text is not a CIB
  */
-export const parseCibConfiguration = (cibXml: string): Element =>
-  getChildElements(parseCib(cibXml), 'configuration')[0] ?? new XmlElement('configuration');
+export const parseCibConfiguration = (cibXml: string): Element => getConfiguration(parseCib(cibXml));
+
+const getConfiguration = (cib: Element): Element =>
+  getChildElements(cib, 'configuration')[0] ?? new XmlElement('configuration');
 
 /**
  * Returns a CIB's values by nvpair ID. Cluster properties are also indexed by name, for `getClusterProperty`.
  * @throws InvalidInputError if the text is not a CIB
  */
 export function parseCibValues(cibXml: string): ReadonlyMap<string, string> {
-  const pairs = listSelfAndDescendants(parseCib(cibXml)).filter(({ name }) => name === 'nvpair');
+  const cib = parseCib(cibXml);
+  const pairs = listSelfAndDescendants(cib).filter(({ name }) => name === 'nvpair');
   const values = new Map(pairs.map(({ attributes: { id = '', value = '' } }) => [id, value]));
-  for (const [name, { value }] of getEffectiveProperties(parseCibConfiguration(cibXml)))
-    values.set(`property ${name}`, value);
+  for (const [name, { value }] of getEffectiveProperties(getConfiguration(cib))) values.set(`property ${name}`, value);
   return values;
 }
 

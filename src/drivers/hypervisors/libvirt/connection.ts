@@ -87,6 +87,15 @@ class LibvirtClient {
    * or dying. One `virsh list` is faster than many `domstate` calls.
    */
   async readStates(host: HostReader): Promise<ReadonlyMap<string, string>> {
+    return new Map((await this.#readTable(host)).map(({ name, state }) => [name, state]));
+  }
+
+  /** Reads a domain's ID, or undefined if it is off. Shares its command with `readStates`. */
+  async readId(host: HostReader, name: string): Promise<string | undefined> {
+    return (await this.#readTable(host)).find((row) => row.name === name && row.id !== '-')?.id;
+  }
+
+  async #readTable(host: HostReader): Promise<readonly { id: string; name: string; state: string }[]> {
     const { reasons, table, names } = await this.#list(host);
     // State 5 is VIR_DOMAIN_SHUTOFF. Reason 5 is VIR_DOMAIN_SHUTOFF_SAVED: `virsh save` wrote the memory to a file.
     const saved = [...reasons.matchAll(/^Domain: '(.+)'\n +state.state=5\n +state.reason=5$/gm)].map(
@@ -101,12 +110,10 @@ class LibvirtClient {
       return saved.includes(name) ? savedToFileState : state;
     };
     const resolveName = createNameResolver(names);
-    return new Map(
-      rows.map(([, id = '', displayed = '', state = '']) => {
-        const name = resolveName(displayed);
-        return [name, refineState(id, name, state)];
-      }),
-    );
+    return rows.map(([, id = '', displayed = '', state = '']) => {
+      const name = resolveName(displayed);
+      return { id, name, state: refineState(id, name, state) };
+    });
   }
 
   /** Reads each domain's definition, by name. Uses a single virsh process, because virsh is slow to start. */

@@ -75,6 +75,7 @@ export const libvirtDomainOperations: DomainOperations = {
   freeMemory: readAvailableMemoryMiB,
   argv: (verb, { name }) => libvirtClient.virshArgv(verb === 'pause' ? 'suspend' : verb, name),
   readState: async (host, { name }) => (await libvirtClient.readStates(host)).get(name),
+  domainId: (host, { name }) => libvirtClient.readId(host, name),
   readOwner: async (host, { name }) => (await libvirtClient.readDefinitions(host)).get(name)?.mark?.lab,
   readReservedAddresses: readDhcpReservations,
   async assertNoConflicts(host, lab) {

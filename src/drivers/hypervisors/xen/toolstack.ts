@@ -62,6 +62,8 @@ const buildAnnotations = (uuid: string, { diskNotes = [] }: XenToolstack) => ({
 
 const createDomainOperations = (toolstack: XenToolstack): DomainOperations => ({
   freeMemory: (host) => readXenFreeMemoryMiB(host, [toolstack.program, 'info']),
+  domainId: async (host, guest) =>
+    (await toolstack.readTable(host)).find(({ name }) => name === guest.name)?.id.toString(),
   spareMemory: toolstack.spareMemory,
   startLogArgv: toolstack.startLogArgv,
   argv(verb, guest) {
