@@ -12,8 +12,8 @@ import type { SharedCheckState } from './check-run.ts';
 import { listPossibleWorkers, getFixTestLab } from './worker-count.ts';
 import { withLabAndWorkers } from '../run/worker-clusters.ts';
 import { type LabContext, assertRealGuests } from '../../labs/context.ts';
-import { createRevertFix } from '../../drivers/clusters/pacemaker/cluster/property-fix.ts';
-import { formatProblemFix } from '../../drivers/clusters/problems.ts';
+import { readClusterProblems } from '../../drivers/cluster-health.ts';
+import { formatProblemFixes } from '../../drivers/clusters/problems.ts';
 
 const command = 'lab check';
 
@@ -101,7 +101,8 @@ export async function openTestedCluster(
 export async function assertFailoverEnabled(tested: ClusterUnderTest): Promise<void> {
   const off = (await tested.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
   if (!off) return;
-  const { lab } = tested.context;
-  const fix = createRevertFix(lab, off, tested.firstNode.name);
-  throw new LabError(`failover is disabled: ${off.message}`, formatProblemFix(fix, lab.guests));
+  const { lab, hosts } = tested.context;
+  const problems = await readClusterProblems(lab, { host: tested.firstNode, on: (name) => hosts.host(name) });
+  const own = problems.filter(({ message }) => message === off.message);
+  throw new LabError(`failover is disabled: ${off.message}`, formatProblemFixes(own, lab.guests)[0]);
 }
