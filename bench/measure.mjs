@@ -10,7 +10,6 @@ export const lab = fileURLToPath(new URL('../dist/lab.js', import.meta.url));
 
 /** Builds an earlier commit under `directory`, unless it is already built, and returns the path to its lab.js. */
 export async function buildCommit(commit, directory) {
-  if (commit === undefined) throw new Error('specify the commit to compare with: --commit=REVISION');
   const clone = join(directory, 'earlier');
   if (!existsSync(clone)) {
     const revision = sh('git', 'rev-parse', `${commit}^{commit}`).trim();

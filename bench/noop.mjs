@@ -1,5 +1,5 @@
 // Compares a no-op `lab up` over real SSH with plain ssh commands that perform the same reads.
-// With --commit, it also compares with that commit.
+// It also compares with an earlier commit.
 // The lab is provisioned on a simulated host. record.ts records what lab reads there, and ssh-world.mjs replays
 // the responses through one sshd per host.
 import { execFileSync } from 'node:child_process';
@@ -18,7 +18,7 @@ export async function noop({ directory, runs, guests, commit }) {
     console.error('noop: skipped because it needs root and openssh-server');
     return [];
   }
-  const earlier = commit === undefined ? [] : [await buildCommit(commit, directory)];
+  const earlier = await buildCommit(commit, directory);
   const tsdown = join(project, 'node_modules/.bin/tsdown');
   const built = join(directory, 'record');
   const config = join(project, 'bench/tsdown.config.ts');
@@ -32,7 +32,7 @@ export async function noop({ directory, runs, guests, commit }) {
     sh('node', lab, 'up', '--yes', '--file', file, '--host', `simulated:${world}`);
     writeFileSync(join(scratch, 'recorded.json'), sh('node', join(built, 'record.mjs'), file, world));
     const spaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs), ...earlier], {
+    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs), earlier], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -42,7 +42,7 @@ export async function noop({ directory, runs, guests, commit }) {
 
 /**
  * Runs inside the namespaces.
- * @param earlier - the lab.js of an earlier commit to compare with, if any
+ * @param earlier - the lab.js of an earlier commit to compare with
  */
 async function measure(scratch, runs, earlier) {
   const recorded = JSON.parse(readFileSync(join(scratch, 'recorded.json'), 'utf8'));
@@ -74,14 +74,14 @@ async function measure(scratch, runs, earlier) {
     [`${name} again`]: () => run(['node', program, 'up', ...labFlags]),
   });
   const ssh = () => run(['sh', '-c', `${scripts.join(' ')} wait`]);
-  const tasks = { ...upTasks('lab up', lab), ...(earlier && upTasks('before', earlier)), ssh };
+  const tasks = { ...upTasks('lab up', lab), ...upTasks('before', earlier), ssh };
   const results = await runInterleaved(tasks, runs);
   const bench = `noop, ${Object.keys(recorded.addresses).length} guests`;
   return [
     row(bench, 'ssh', results),
     ...['', ' again'].flatMap((suffix) => [
       row(bench, `lab up${suffix}`, results, { against: 'ssh' }),
-      ...(earlier ? [row(bench, `lab up${suffix}`, results, { against: `before${suffix}`, atMost: 1.1 })] : []),
+      row(bench, `lab up${suffix}`, results, { against: `before${suffix}`, atMost: 1.1 }),
     ]),
   ];
 }
