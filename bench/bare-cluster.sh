@@ -22,7 +22,8 @@ wait_until() {
 
 # Usage: serves_page NODE
 serves_page() {
-  timeout 0.5 bash -c 'exec 3<> /dev/tcp/192.168.77.100/80; printf "GET / HTTP/1.0\r\n\r\n" >&3; cat <&3' | grep "from $1"
+  local fetch='exec 3<> /dev/tcp/192.168.77.100/80; printf "GET / HTTP/1.0\r\n\r\n" >&3; cat <&3'
+  timeout 0.5 bash -c "$fetch" | grep "from $1"
 }
 
 has_three_votes() {

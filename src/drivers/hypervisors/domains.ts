@@ -164,7 +164,7 @@ function ensureDomainStopped(
 
 /** Builds the driver methods that all toolstacks share, such as `boot` and `stop`. */
 export function createDomainLifecycle(tool: DomainOperations) {
-  const { argv, readState } = tool;
+  const { readState } = tool;
   const isRunning: HypervisorDriver['isRunning'] = async ({ on }, guest) =>
     isDomainAlive(await readState(on(guest.host), guest));
   return {

@@ -32,6 +32,7 @@ async function serve({ id, argv, env, timeoutMs }: RunRequest): Promise<void> {
   }
 }
 
+/* eslint-disable no-restricted-properties -- This process is lab's own, even if lab is used as a library. */
 // This kills the running programs, even if lab has been killed.
 process.on('disconnect', () => disconnected.abort());
 process.on('message', (request: RunRequest) => void serve(request));

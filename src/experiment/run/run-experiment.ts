@@ -2,15 +2,12 @@ import { join } from 'node:path';
 import { assertNotInterrupted } from '../../labs/session.ts';
 import { InterruptedError, LabError } from '../../model/errors.ts';
 import type { TestOutputLine, ReportContents } from '../report/data.ts';
-import type { RunningClients, JepsenHistoryLine } from '../clients/start-clients.ts';
 import { mergeClientActivity } from '../report/client-activity.ts';
-import { startUserClients } from '../clients/user-clients.ts';
 import { AnomalyError, type Experiment, type ExperimentRunner, type ExperimentResult } from './experiment.ts';
 import type { Recording } from './recording.ts';
-import { type ClientRunner, startClientRunner } from '../programs/client-runner.ts';
+import { ClientRuns } from './client-runs.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import { describeClusterEvent } from '../history/events.ts';
-import { writeTrackedFile, appendToTrackedFile } from '../report/manifest.ts';
 import { joinOptionalHints } from '../../model/hint.ts';
 
 /** The cluster on which an experiment runs. */
@@ -34,12 +31,11 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const output: TestOutputLine[] = [];
   const failures: string[] = [];
   const warnings: string[] = [];
-  const clientRuns: RunningClients[] = [];
+  const clientRuns = new ClientRuns(directory, testbed.signal);
   let environment: TestEnvironment | undefined;
-  let clientRunner: ClientRunner | undefined;
   const getOutcome = () => {
-    const histories = clientRuns.map(({ history }) => history);
-    return { ...contents, output, failures, command, seed, clients: mergeClientActivity(histories, began) };
+    const clients = mergeClientActivity(clientRuns.histories, began);
+    return { ...contents, output, failures, command, seed, clients };
   };
   const addLine = (line: TestOutputLine) => {
     output.push(line);
@@ -59,14 +55,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     },
     writeReport: (isLive) => recording.writeReport({ ...getOutcome(), isLive }),
     environment: async () => (environment ??= await testbed.environment()),
-    async startClients(config) {
-      const log = createJepsenLog(directory, clientRuns.length + 1);
-      const opened = await runner.environment();
-      clientRunner ??= await startClientRunner(opened, testbed.signal);
-      const clients = await startUserClients(config, opened, clientRunner, log, testbed.signal);
-      clientRuns.push(clients);
-      return clients;
-    },
+    startClients: async (config) => clientRuns.start(config, await runner.environment()),
   };
 
   let error: string | undefined;
@@ -80,7 +69,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   } catch (thrown) {
     throw thrown instanceof InterruptedError ? addInterruptHint(thrown, experiment, report) : thrown;
   } finally {
-    await Promise.all(clientRuns.map((clients) => clients.stop())).finally(clientRunner?.close);
+    await clientRuns.stop();
     environment?.tunnel?.close();
     ms = Date.now() - began;
     await recording.end({ ...getOutcome(), passed }, experiment.parent?.report.workers);
@@ -93,13 +82,6 @@ function describeScenarioError(error: unknown): string {
   if (!(error instanceof LabError) || error.exitCode !== 1) throw error;
   const layer = error instanceof AnomalyError ? error.layer : undefined;
   return layer === undefined ? error.message : `${layer}: ${error.message}`;
-}
-
-/** Creates the history file for a numbered run of the clients, and returns a function that appends to it. */
-function createJepsenLog(directory: string, number: number): (line: JepsenHistoryLine) => void {
-  const path = join(directory, number === 1 ? 'history.jsonl' : `history-${number}.jsonl`);
-  writeTrackedFile(path, '');
-  return (line) => appendToTrackedFile(path, `${JSON.stringify(line)}\n`);
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {
