@@ -19,14 +19,14 @@ const defaults = `<rsc_defaults><meta_attributes id="for-addresses">
   <rule id="is-address" score="INFINITY"><rsc_expression id="agent" type="IPaddr2"/></rule>
   <nvpair id="address-threshold" name="migration-threshold" value="1"/></meta_attributes></rsc_defaults>`;
 
-function writeLab(more = '') {
-  const files = buildPacemakerLab({ resources });
-  const xml = (files['resources.xml'] ?? '').replace('</configuration>', `${defaults}${more}$&`);
+function writeLab(properties = '') {
+  const files = buildPacemakerLab({ resources, properties });
+  const xml = (files['resources.xml'] ?? '').replace('</configuration>', `${defaults}$&`);
   lab.write({ ...files, 'resources.xml': xml });
 }
 
 function upWithProperty(name: string, value: string) {
-  writeLab(`<crm_config>${renderNvpairs('cluster_property_set', 'own', `${name}=${value}`)}</crm_config>`);
+  writeLab(`${name}=${value}`);
   return lab.run('up', '--yes');
 }
 
