@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   assertSchemaAccepts,
   listDuplicateIds,
+  listRepeatedSections,
 } from '../../../../src/drivers/clusters/pacemaker/resource-file/schema-errors.ts';
 import { parseUserConfiguration } from '../../../../src/drivers/clusters/pacemaker/resource-file/user-configuration.ts';
 import type { HostReader } from '../../../../src/model/host.ts';
@@ -16,6 +17,14 @@ test('an ID that is used twice is reported at its second use, unlike references 
 
   expect(listDuplicateIds(parseUserConfiguration(text, 'export.xml'), text, 'export.xml')).toMatchObject([
     { place: { line: 4, column: 16 }, message: 'ID "probe" is already used by the <primitive> on line 3' },
+  ]);
+});
+
+test.each(['crm_config', 'resources', 'constraints'])('a second <%s> is reported at its line', (name) => {
+  const text = `<configuration>\n<${name}/>\n<nodes/>\n<${name}/>\n</configuration>`;
+
+  expect(listRepeatedSections(parseUserConfiguration(text, 'own.xml'), text, 'own.xml')).toMatchObject([
+    { place: { line: 4 }, message: `there is already a <${name}> section on line 2` },
   ]);
 });
 

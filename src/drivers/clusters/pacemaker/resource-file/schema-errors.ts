@@ -1,4 +1,10 @@
-import { type Element, parseXml, XmlElement, listSelfAndDescendants } from '../../../../formats/xml.ts';
+import {
+  type Element,
+  parseXml,
+  XmlElement,
+  getChildElements,
+  listSelfAndDescendants,
+} from '../../../../formats/xml.ts';
 import { type Diagnostic, getLocationAtOffset, InvalidInputError } from '../../../../model/errors.ts';
 import type { HostReader } from '../../../../model/host.ts';
 import { createLocator } from '../../../../util/locator.ts';
@@ -24,6 +30,19 @@ export function listDuplicateIds(configuration: Element, text: string, file: str
     const message = `ID "${getElementId(item)}" is already used by the <${first.name}> on line ${line}`;
     return { place: locate(item.start), message, hint: 'every ID must be unique within the configuration' };
   });
+}
+
+/** Reports each section, such as `<resources>`, that follows another of its kind. */
+export function listRepeatedSections(configuration: Element, text: string, file: string): readonly Diagnostic[] {
+  const locate = createLocator(text, file);
+  const byName = Map.groupBy(getChildElements(configuration), ({ name }) => name);
+  return [...byName].flatMap(([name, [first, ...others]]) =>
+    others.map((item) => ({
+      place: locate(item.start),
+      message: `there is already a <${name}> section on line ${String(first && locate(first.start).line)}`,
+      hint: 'move the contents of this one there',
+    })),
+  );
 }
 
 /** Explains how to upgrade an export whose schema predates Pacemaker 2. Undefined for any other file. */

@@ -22,7 +22,7 @@ import {
 import { listRemovedXmlProperties } from './removed-properties.ts';
 import { isSameNodeName } from '../fencing/host-lists.ts';
 import { type PropertyTranslation, translateProperties } from './portable-properties.ts';
-import { listDuplicateIds } from './schema-errors.ts';
+import { listDuplicateIds, listRepeatedSections } from './schema-errors.ts';
 import { storageResourceIds, renderFencingCibConfig, renderStorageCibConfig } from './desired-resources.ts';
 import { hasCompleteClusterConfig, getResourceFileText } from './scan.ts';
 import { type Hint, advise, labCommand } from '../../../../model/hint.ts';
@@ -97,6 +97,7 @@ const adaptAttributes = (lab: Lab, item: Element) =>
 /** Lists what Pacemaker's schema would reject in an XML file, as far as lab can tell without a cluster. */
 const listSchemaErrors = (root: Element, text: string, file: string): Diagnostic[] => [
   ...listDuplicateIds(root, text, file),
+  ...listRepeatedSections(root, text, file),
   ...listRemovedXmlProperties(root, text, file),
 ];
 
