@@ -204,6 +204,8 @@ export interface WorkerSupport {
     readonly clone: (worker: WorkerLocation, snapshot: string) => Promise<void>;
     /** Counts the copies that fit on the disk and within the kernel's limits, up to `desired`. */
     readonly countClonesThatFit: (snapshot: string, desired: number) => Promise<number>;
+    /** Returns the local path of the `cpu.pressure` file that covers this copy alone, while it is running. */
+    readonly locateCpuPressure: () => Promise<string | undefined>;
   };
 }
 

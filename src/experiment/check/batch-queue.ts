@@ -187,7 +187,7 @@ export class BatchQueue {
     }
     // Agent tests must start on guests that are unaffected by earlier faults.
     if (run.hasHadFault && run.canRestore && hasAgentsToTest(run, selected)) run.isDirty = true;
-    for (const resource of selected) await testAgents(run, resource);
+    for (const resource of selected) await run.shared.machine.runShared(() => testAgents(run, resource));
   }
 }
 

@@ -14,6 +14,7 @@ import type { FailoverSettings } from '../history/cluster-state.ts';
 import { agentScenarioGroupName } from '../history/scenario-names.ts';
 import type { MeasurementOptions } from '../run/measurement.ts';
 import { addOutcomeToReport } from '../run/report-verdicts.ts';
+import { SharedMachine } from './shared-machine.ts';
 import { isFailingVerdict } from '../report/data.ts';
 
 /** Emitted when `lab check` starts on a service. */
@@ -45,6 +46,7 @@ export class SharedCheckState {
   policy: PolicySettings = { exemptions: [], packagedAgentIds: [] };
   /** The available worker clusters. */
   workers: readonly WorkerCluster[] = [];
+  readonly machine = new SharedMachine();
   /** Whether the scheduler made any predictions. */
   hasPredicted = false;
   /** Set once any cluster was unhealthy before a fault, which makes later results meaningless. */

@@ -33,12 +33,15 @@ export async function runOnClusterCopy(
 ): Promise<ExperimentResult> {
   const checkpoint = assertDefined(main.checkpoint, 'a snapshot');
   const worker = shareLabLock(allocated, main.tested.context.session);
+  const { machine } = main.shared;
   try {
-    await getCloning(main.tested.context).clone(worker, checkpoint.name);
-    await startWorkerSandbox(worker);
+    await machine.runShared(async () => {
+      await getCloning(main.tested.context).clone(worker, checkpoint.name);
+      await startWorkerSandbox(worker);
+    });
     return await withLabContext(worker.session, async (context) => {
       const tested = main.tested.forCopy(context);
-      await checkpoint.forCopy(tested, mustBeHealthy).restore();
+      await machine.runShared(() => checkpoint.forCopy(tested, mustBeHealthy).restore());
       const scenario = (runner: ExperimentRunner) => {
         const copy = new CheckRun(tested, runner, main.options, listener, shared);
         copy.checkpoint = checkpoint.forCopy(tested);
@@ -49,6 +52,6 @@ export async function runOnClusterCopy(
       return result;
     });
   } finally {
-    await removeWorkerClusters(main.tested.context.session, [worker]);
+    await machine.runShared(() => removeWorkerClusters(main.tested.context.session, [worker]));
   }
 }

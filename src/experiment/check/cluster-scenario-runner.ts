@@ -1,11 +1,12 @@
 import type { ClusterService } from '../clusters/services.ts';
 import { getFaultByName } from '../faults/all.ts';
 import { findUnmetFaultRequirement } from '../faults/inject.ts';
-import { checkHistory } from '../verdict/checkers/all.ts';
+import { listRecordedViolations } from '../verdict/checkers/all.ts';
 import { findKnownFailure } from '../verdict/policy.ts';
-import { violationCategories } from '../history/violation.ts';
+import { type Violation, violationCategories } from '../history/violation.ts';
 import type { CheckRun } from './check-run.ts';
 import { findFixForFailure } from './find-fix.ts';
+import { recordUndisturbed } from './record-undisturbed.ts';
 import { describeScenarioCase, type ScenarioCase, ScenarioExecutor, planRecord } from './scenario-executor.ts';
 import type { ClusterScenario } from './scenario.ts';
 
@@ -76,11 +77,16 @@ export class ClusterScenarioRunner {
     // Failback can skip its initial fault if the previous scenario has just injected the same one.
     const previousVictim =
       scenario.followUpFaults && this.#previous?.fault === fault ? this.#previous.victim : undefined;
-    const executor = new ScenarioExecutor(run, scenarioCase);
-    const record = await executor.record(run.options.on, previousVictim);
+    let executor = new ScenarioExecutor(run, scenarioCase);
+    let violations: readonly Violation[] = [];
+    const record = await recordUndisturbed(run, async (isRepeat) => {
+      if (isRepeat) executor = new ScenarioExecutor(run, scenarioCase);
+      const recorded = await executor.record(run.options.on, isRepeat ? undefined : previousVictim);
+      violations = listRecordedViolations(recorded);
+      run.isDirty = scenario.leavesDirty ?? violations.some(({ type }) => violationCategories[type] !== 'advisory');
+      return recorded;
+    });
     const { victim } = executor;
-    const violations = [...(record.violations ?? []), ...(record.histories ?? []).flatMap(checkHistory)];
-    run.isDirty = scenario.leavesDirty ?? violations.some(({ type }) => violationCategories[type] !== 'advisory');
     this.#previous = run.isDirty ? undefined : { fault, victim };
     if (executor.hasNoProcess) this.#reportNoProcess(scenarioCase);
 

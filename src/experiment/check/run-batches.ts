@@ -35,6 +35,7 @@ export async function runBatches(
     await takeCheckpointOnce(main, isHealthy);
     const batches = await queue.takeRunnable(main);
     const workers = isHealthy ? await selectWorkerClusters(main, batches.length, jobs) : [];
+    main.shared.machine.hasWorkers = workers.length > 0;
     // A worker is freshly booted, so it has none of the user's runtime changes, such as firewall rules. Losing a
     // guest on the main cluster is the best test of whether such changes prevent a failover.
     const waiting = workers.length > 0 ? prioritizeGuestLoss(batches) : batches;
@@ -69,7 +70,7 @@ const useMainCluster =
     await work(prepareNothing((batch) => runBatch(main, batch)));
     if (!restoresEarly || main.runner.signal?.aborted) return;
     main.isDirty = true;
-    await main.resetIfDirty();
+    await main.shared.machine.runShared(() => main.resetIfDirty());
     main.isRestored = true;
   };
 

@@ -15,8 +15,11 @@ import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /* Decides how many clusters `lab check` spreads its scenarios across. */
 
-/** Used without `--jobs`. Starting a worker cluster takes as long as a batch or two, so each should run several. */
-const defaults = { maxClusters: 6, batchesPerCluster: 3, clustersPerCpu: 1.5 };
+/**
+ * Used without `--jobs`. Starting a worker cluster takes as long as a batch or two, so each should run several. A
+ * cluster that boots or fails over keeps two CPUs busy: with one each, an outage of 1 s was measured as 2 s or more.
+ */
+const defaults = { maxClusters: 6, batchesPerCluster: 3, cpusPerCluster: 2 };
 
 /** Checks whether the cluster may be cloned without an explicit `--jobs`. */
 function canCloneByDefault(context: LabContext): boolean {
@@ -45,9 +48,12 @@ export function listPossibleWorkers(context: LabContext, jobs: number | undefine
   throw invalidInput('--jobs', `running ${jobs} jobs requires ${expected}`, 'omit --jobs');
 }
 
-/** Returns how many clusters are worth starting. Each uses about half a CPU, and more during start-up. */
-export const computeClusterCount = (batches: number, idleCpus: number): number =>
-  Math.max(1, Math.round(Math.min(batches / defaults.batchesPerCluster, idleCpus * defaults.clustersPerCpu)));
+/** Returns how many clusters are worth starting, and have the CPUs that they need. */
+export function computeClusterCount(batches: number, idleCpus: number): number {
+  // Even an idle machine has a little less than all of its CPUs free.
+  const fitting = Math.floor(Math.round(idleCpus) / defaults.cpusPerCluster);
+  return Math.max(1, Math.min(Math.round(batches / defaults.batchesPerCluster), fitting));
+}
 
 /** Measures how many of the available CPUs are idle, sampling for half a second. */
 async function measureIdleCpus(): Promise<number> {
@@ -69,8 +75,8 @@ export async function selectWorkerClusters(
 ): Promise<readonly WorkerCluster[]> {
   const { context } = run.tested;
   const possible = run.shared.workers;
-  if (!run.checkpoint || possible.length === 0 || (jobs === undefined && computeClusterCount(batches, Infinity) === 1))
-    return [];
+  const isPointless = jobs === undefined && computeClusterCount(batches, availableParallelism()) === 1;
+  if (!run.checkpoint || possible.length === 0 || isPointless) return [];
   const desired =
     Math.min(possible.length + 1, batches, jobs ?? computeClusterCount(batches, await measureIdleCpus())) - 1;
   if (desired <= 0) return [];

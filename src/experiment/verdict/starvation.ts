@@ -1,9 +1,6 @@
 import type { Violation } from '../history/violation.ts';
 
-/**
- * Tasks wait for a CPU this often once there are about twice as many as the machine can run. lab's default number of
- * worker clusters stays below it (docs/internals/benchmarks.md).
- */
+/** Tasks wait for a CPU this often once there are about twice as many as the machine can run. */
 const starvedPressure = 0.85;
 
 /** Checks whether the machine was too busy for a measured duration to say much about the cluster. */

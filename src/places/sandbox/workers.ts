@@ -8,6 +8,7 @@ import { getParentDirectory } from '../../steps/ownership.ts';
 import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { getWorkerSandboxPaths, getWorkerStateHome, listSandboxHosts } from './host/paths.ts';
 import { getSandboxMemoryMiB } from './host/requirements.ts';
+import { readSandboxInitPid } from './host/start.ts';
 import { countSandboxesWithinLimits } from './host/user-limits.ts';
 import { inMountNamespaceArgv } from './namespaces.ts';
 import { getOuterSandboxLab } from './outer-lab.ts';
@@ -36,6 +37,11 @@ export function createWorkerSupport(lab: Lab, hosts: HostPool): WorkerSupport {
       ]);
       // Leave one copy's worth of headroom for the main cluster and the user's programs.
       return Math.max(0, Math.min(desired, ...capacities.map((capacity) => capacity - 1)));
+    },
+    async locateCpuPressure() {
+      // The sandbox's own cgroup is the root of its cgroup namespace.
+      const initPid = await readSandboxInitPid(hosts.host(machine.name), sandbox);
+      return initPid === undefined ? undefined : `/proc/${initPid}/root/sys/fs/cgroup/cpu.pressure`;
     },
   };
   return {

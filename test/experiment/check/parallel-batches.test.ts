@@ -63,7 +63,9 @@ test('batches failback with its power loss, and the two faults that fence both n
 });
 
 test.for([
-  { batches: 12, idle: 1.9, clusters: 3 },
+  { batches: 12, idle: 1.9, clusters: 1 },
+  { batches: 12, idle: 3.2, clusters: 1 },
+  { batches: 12, idle: 3.8, clusters: 2 },
   { batches: 12, idle: 16, clusters: 4 },
   { batches: 12, idle: 0.1, clusters: 1 },
   { batches: 3, idle: 16, clusters: 1 },

@@ -1,3 +1,4 @@
+import type { ScenarioRecord } from '../../history/record.ts';
 import type { FaultHistory, ObservationPeriod } from '../../history/fault-history.ts';
 import type { ScenarioPhase, Violation } from '../../history/violation.ts';
 import { checkConvergence } from './convergence.ts';
@@ -59,3 +60,9 @@ export function checkHistory(history: FaultHistory): readonly Violation[] {
     return [{ type: 'inconclusive', detail: 'nothing was recorded' }];
   return [...history.periods.flatMap((period) => checkPeriod(history, period)), ...checkRequests(history)];
 }
+
+/** Returns all of a scenario's violations, before any policy is applied. */
+export const listRecordedViolations = ({ violations = [], histories = [] }: ScenarioRecord): readonly Violation[] => [
+  ...violations,
+  ...histories.flatMap(checkHistory),
+];
