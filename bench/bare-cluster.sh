@@ -8,7 +8,9 @@ set -e
 # Usage: on NODE COMMAND…
 # Enters the container directly, which is cheaper than a login.
 on() {
-  nsenter --all --target "$(pgrep -P "$(systemctl show --value -p MainPID "container@$1")")" "${@:2}"
+  local init
+  init=$(pgrep -P "$(systemctl show --value -p MainPID "container@$1")")
+  nsenter --mount --pid --net --uts --ipc --target "$init" "${@:2}"
 }
 
 wait_until() {
