@@ -26,7 +26,8 @@ const baseEnv = { ...process.env };
 async function serve({ id, argv, env, timeoutMs }: RunRequest): Promise<void> {
   try {
     const result = await runUserProgram(argv, { ...baseEnv, ...env }, timeoutMs, disconnected.signal);
-    process.send?.({ id, result } satisfies RunResponse);
+    // If lab has just gone, nobody needs the result.
+    process.send?.({ id, result } satisfies RunResponse, () => {});
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
   }

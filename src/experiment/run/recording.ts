@@ -164,8 +164,9 @@ async function queryAnyNode<T>(
 
 async function registerClusterSecrets(context: LabContext): Promise<void> {
   if (!context.place.capabilities.hasRealGuests) return;
-  const result = await queryAnyNode(context, (node) => context.hosts.host(node).run(savedCibArgv, { timeoutMs }));
-  registerCibSecrets(result?.stdout ?? '');
+  const query = async (node: HostName) =>
+    (await context.hosts.host(node).run(savedCibArgv, { timeoutMs })).stdout || undefined;
+  registerCibSecrets((await queryAnyNode(context, query)) ?? '');
 }
 
 /** Returns lab's version, the kind of guests, and the versions of their software. */

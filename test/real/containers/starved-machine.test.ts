@@ -24,11 +24,27 @@ test('an outage above the limit fails on an idle machine', async () => {
   expect(all).not.toContain('isStarved');
 });
 
-test('the same outage is unknown on a starved machine, and the JSON and the report say why', async () => {
-  for (let loops = 0; loops < 3 * availableParallelism(); loops++) {
+function loadMachine(loopsPerCpu: number) {
+  for (let loops = 0; loops < loopsPerCpu * availableParallelism(); loops++) {
     const loop = execa('sh', ['-c', 'while :; do :; done'], { reject: false });
     onTestFinished(() => void loop.kill());
   }
+}
+
+test('a scenario that had to wait for CPUs next to a worker is repeated alone, and reported once', async () => {
+  loadMachine(1);
+
+  const { all, results } = await lab.check('--only', 'standby,move', '--jobs', '2');
+
+  expect(results, all).toMatchObject([
+    { scenario: 'standby', verdict: 'passed' },
+    { scenario: 'move', verdict: 'passed' },
+  ]);
+  expect(readFileSync(join(lab.directory, 'lab-report/check/data.json'), 'utf8')).toMatch(/repeating \w+ alone/);
+});
+
+test('an outage above the limit is unknown on a starved machine, and the JSON and the report say why', async () => {
+  loadMachine(3);
 
   const { exitCode, all, findings } = await lab.check(...tooStrict);
 
