@@ -218,7 +218,8 @@ export const toStartError = (error: unknown): unknown =>
 export const rethrowAsStartError =
   (session: Session, message = 'the cluster or a resource failed to start, so no tests were run') =>
   (error: unknown): never => {
-    if (!isExpectedFailure(error) || error.exitCode === 2) throw error;
+    const isInvalidFile = error instanceof RunFailedError && error.exitCode === 2;
+    if (!isExpectedFailure(error) || isInvalidFile) throw error;
     // A failed run has already reported its cause through events.
     if (!(error instanceof RunFailedError)) emitNotice(session, error.explain());
     throw Object.assign(new ClusterStartError(message), { cause: error });
