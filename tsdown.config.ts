@@ -33,7 +33,7 @@ const chunkGroups = [
   { name: 'entry', test: /src\/util\/private-directory\.ts$/ },
   // `lab --help` needs only these.
   { name: 'start', test: /src\/(model\/(errors|redact|hint|host)|util\/(text|version))\.ts$/ },
-  // client-server.js must stay small, and adds only these.
+  // client-server.js loads only this chunk and the two above, because a small process forks faster.
   { name: 'programs', test: /src\/experiment\/programs\/run-program\.ts$/ },
   { name: 'core', test: /src\/(api\/(up|status)|labs\/(open|existing-lab)|hosts\/connection-pool)\.ts$/ },
 ];

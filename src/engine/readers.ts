@@ -33,7 +33,7 @@ export function createStepReaders(step: Step, readContext: Omit<ReadContext, 'ev
   return { host: on(step.on), on };
 }
 
-/** Returns a host lookup that performs each read only once, for a command that reports a single moment. */
+/** Returns host readers that cache every result. Do not use them to poll. */
 export function createCachedReaders(hosts: Pick<HostPool, 'host'>): HostReaders['on'] {
   const readCache = new Map<string, Promise<unknown>>();
   return (name) => createReader(name, { hosts, readCache });

@@ -17,7 +17,7 @@ import { type LabContext, toQuietContext } from '../../labs/context.ts';
 
 /**
  * Used without `--jobs`. Starting a worker cluster takes as long as a batch or two, so each should run several. A
- * cluster that boots or fails over keeps two CPUs busy: with one each, an outage of 1 s was measured as 2 s or more.
+ * cluster that boots or fails over keeps two CPUs busy. With fewer, the measured outages are too long.
  */
 const defaults = { maxClusters: 6, batchesPerCluster: 3, cpusPerCluster: 2 };
 

@@ -20,7 +20,7 @@ const hangMs = 1000;
 /** A request uses at most about this fraction of the time until the next one. */
 const cpuShare = 1 / 3;
 
-/** Requests that are this frequent time an outage well enough, so half of that share does for them. */
+/** A sufficient resolution for an outage. Clients that are fast enough to reach it use only half of `cpuShare`. */
 const preciseIntervalMs = 200;
 
 /** More writes make a loss easier to find. Reads alone only time an outage, so the probe's rate is enough. */

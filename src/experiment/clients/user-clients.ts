@@ -1,7 +1,7 @@
 import { relative, resolve } from 'node:path';
 import { findAgentErrorLines } from '../history/error-lines.ts';
 import type { ClientRunner } from '../programs/client-runner.ts';
-import { maxSharedRequests } from '../programs/shared-logins.ts';
+import { maxMultiplexedRequests } from '../programs/shared-logins.ts';
 import type { Argv } from '../../model/host.ts';
 import type { TestEnvironment } from '../programs/test-environment.ts';
 import type { ClientConfig } from './client-options.ts';
@@ -30,7 +30,7 @@ export function startUserClients(
   log: (line: JepsenHistoryLine) => void,
   signal?: AbortSignal,
 ): Promise<RunningClients> {
-  let freeSessions = maxSharedRequests;
+  let freeSessions = maxMultiplexedRequests;
   async function run(argv: Argv) {
     // Clear LAB_CALLS so that the report does not list the clients' ssh calls as test activity.
     const runAs = (LAB_CLIENT: string) =>

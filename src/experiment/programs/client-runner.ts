@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { startProgram } from '../../hosts/programs.ts';
 import { assertNotInterrupted } from '../../labs/session.ts';
 import { LabError } from '../../model/errors.ts';
-import type { RunRequest, RunResponse } from './client-server.ts';
+import type { ClientRunRequest, ClientRunResponse } from './client-server.ts';
 import type { ProgramResult } from './run-program.ts';
 import type { TestEnvironment } from './test-environment.ts';
 
@@ -14,14 +14,14 @@ export interface ClientRunner {
    * @throws InterruptedError
    * @throws LabError if the runner or the access to the lab's network has been lost
    */
-  readonly run: (request: Omit<RunRequest, 'id'>) => Promise<ProgramResult>;
+  readonly run: (request: Omit<ClientRunRequest, 'id'>) => Promise<ProgramResult>;
   /** Kills the programs that are still running. */
   readonly close: () => void;
 }
 
 /**
- * Starts a small process that enters the environment once, and starts all programs there. Forking lab itself takes
- * longer than a typical client runs, and would delay the other requests' responses.
+ * Starts a small process that enters the environment once, and starts all programs there. Forking lab itself is
+ * slower than running a typical client, and blocks the event loop that times the responses.
  * @throws LabError if the process does not start
  */
 export async function startClientRunner(
@@ -52,7 +52,7 @@ export async function startClientRunner(
 
   await Promise.race([once(child, 'message'), ended]);
   signal?.addEventListener('abort', close);
-  child.on('message', ({ id, result }: RunResponse) => {
+  child.on('message', ({ id, result }: ClientRunResponse) => {
     waiting.get(id)?.resolve(result);
     waiting.delete(id);
   });
@@ -65,7 +65,7 @@ export async function startClientRunner(
       const response = Promise.withResolvers<ProgramResult>();
       waiting.set(id, response);
       // If the message cannot be sent, `ended` reports why.
-      child.send({ id, ...request } satisfies RunRequest, () => {});
+      child.send({ id, ...request } satisfies ClientRunRequest, () => {});
       return response.promise;
     },
     close,

@@ -5,7 +5,7 @@ import { type ProgramResult, runUserProgram } from './run-program.ts';
 
 /* The process that client-runner.ts starts. It announces itself, then runs a program for each message. */
 
-export interface RunRequest {
+export interface ClientRunRequest {
   readonly id: number;
   readonly argv: Argv;
   /** Added to this process's environment. */
@@ -13,7 +13,7 @@ export interface RunRequest {
   readonly timeoutMs: number;
 }
 
-export interface RunResponse {
+export interface ClientRunResponse {
   readonly id: number;
   readonly result: ProgramResult;
 }
@@ -23,11 +23,11 @@ setMaxListeners(0, disconnected.signal);
 // Reading process.env is slow.
 const baseEnv = { ...process.env };
 
-async function serve({ id, argv, env, timeoutMs }: RunRequest): Promise<void> {
+async function serve({ id, argv, env, timeoutMs }: ClientRunRequest): Promise<void> {
   try {
     const result = await runUserProgram(argv, { ...baseEnv, ...env }, timeoutMs, disconnected.signal);
     // If lab has just gone, nobody needs the result.
-    process.send?.({ id, result } satisfies RunResponse, () => {});
+    process.send?.({ id, result } satisfies ClientRunResponse, () => {});
   } catch (error) {
     if (!(error instanceof InterruptedError)) throw error;
   }
@@ -36,5 +36,5 @@ async function serve({ id, argv, env, timeoutMs }: RunRequest): Promise<void> {
 /* eslint-disable no-restricted-properties -- This process is lab's own, even if lab is used as a library. */
 // This kills the running programs, even if lab has been killed.
 process.on('disconnect', () => disconnected.abort());
-process.on('message', (request: RunRequest) => void serve(request));
+process.on('message', (request: ClientRunRequest) => void serve(request));
 process.send?.('ready');

@@ -10,7 +10,7 @@ import { controlSocketPath } from '../../hosts/ssh.ts';
  * sshd_config(5)), and a killed request's session lasts until its remote command ends. Beyond that, ssh prints an
  * error and logs in again.
  */
-export const maxSharedRequests = 6;
+export const maxMultiplexedRequests = 6;
 
 /**
  * Returns the ssh_config(5) settings for a new set of shared connections, or none if ssh cannot share them. A

@@ -1,6 +1,6 @@
 import type { Violation } from '../history/violation.ts';
 
-/** Tasks wait for a CPU this often once there are about twice as many as the machine can run. */
+/** The CPU pressure, as a fraction of the time, of a machine with about twice as many runnable tasks as CPUs. */
 const starvedPressure = 0.85;
 
 /** Checks whether the machine was too busy for a measured duration to say much about the cluster. */
