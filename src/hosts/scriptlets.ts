@@ -58,7 +58,7 @@ function parseOrThrow<T>(
 /**
  * Returns shell code that exits if `path` is missing. The failed redirect reports why without spawning a process.
  */
-export const failIfMissingScript = (path: string) => `[ -e ${quoteShellWord(path)} ] || exec < ${quoteShellWord(path)}`;
+const failIfMissingScript = (path: string) => `[ -e ${quoteShellWord(path)} ] || exec < ${quoteShellWord(path)}`;
 
 /** Creates a scriptlet that runs a program on a path. It yields undefined if the path does not exist. */
 function pathScriptlet<T>(program: string, path: string, parse: Parser<T>): Scriptlet<T | undefined> {
@@ -82,6 +82,16 @@ const combinableScriptlet = <T>(program: string, path: string, parse: Parser<T>)
   ...pathScriptlet(program, path, parse),
   joint: /^\/[\w./@-]*$/.test(path) ? { program, path } : undefined,
 });
+
+/** Splits the result of one invocation for several paths. Each error line names its path first. */
+export function splitJointResult({ stdout, stderr }: ScriptletResult): ReadonlyMap<string, ScriptletResult> {
+  const results = new Map<string, ScriptletResult>();
+  for (const [line, path = ''] of stderr.matchAll(/^\S+: [^/\n]*(\/[\w./@-]*).*\n/gm))
+    results.set(path, { code: 1, stdout: Buffer.alloc(0), stderr: line });
+  for (const [line, path = ''] of String(stdout).matchAll(/^.* (\S+)\n/gm))
+    results.set(path, { code: 0, stdout: Buffer.from(line), stderr: '' });
+  return results;
+}
 
 const parseBytes: Parser<Uint8Array> = (stdout) => stdout;
 const parseDigest: Parser<string> = (stdout) => /^[0-9a-f]{64}(?=\s)/.exec(stdout.toString())?.[0];

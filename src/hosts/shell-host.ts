@@ -267,31 +267,23 @@ export class ShellHost implements Host {
 
   /** Coalesces a batch's reads that use the same program into a single invocation. */
   #coalesce(batch: readonly PendingRead[]): readonly PendingRead[] {
-    const calls: PendingRead[] = [];
-    /** The combined invocations' output lines, keyed by program and path. */
-    const lines = new Map<string, string>();
-    for (const program of new Set(batch.flatMap(({ joint }) => joint?.program ?? []))) {
-      const paths = batch.flatMap(({ joint }) => (joint?.program === program ? joint.path : [])).join(' ');
-      calls.push({
-        text: `for path in ${paths}; do [ ! -e $path ] || exec ${program} ${paths}; done`,
-        resolve({ stdout }) {
-          for (const [line, path = ''] of String(stdout).matchAll(/^.* (\S+)\n/gm))
-            lines.set(`${program} ${path}`, line);
-        },
-        reject() {}, // The individual reads are rejected with the same error.
-      });
-    }
-    const reads = batch.map(({ text, joint, resolve, reject }): PendingRead => {
-      if (!joint) return { text, resolve, reject };
-      const withLine = (result: scripts.ScriptletResult) => {
-        const line = lines.get(`${joint.program} ${joint.path}`);
-        // If the combined invocation failed for an existing file, retry that file alone to get the error.
-        if (result.code === 0 && line === undefined) this.#enqueueRead(text).then(resolve, reject);
-        else resolve({ ...result, stdout: Buffer.from(line ?? '') });
+    const groups = Map.groupBy(batch, ({ joint }) => joint?.program);
+    const calls = [...groups].flatMap(([program, reads]): readonly PendingRead[] => {
+      if (program === undefined) return [];
+      const paths = reads.map(({ joint }) => joint?.path ?? '');
+      const resolve = (result: scripts.ScriptletResult) => {
+        const results = scripts.splitJointResult(result);
+        for (const [n, read] of reads.entries()) {
+          const own = results.get(paths[n] ?? '');
+          // If the combined invocation says nothing about a file, read that file alone to get the error.
+          if (own) read.resolve(own);
+          else this.#enqueueRead(read.text).then(read.resolve, read.reject);
+        }
       };
-      return { text: scripts.failIfMissingScript(joint.path), resolve: withLine, reject };
+      // The individual reads are rejected with the same error.
+      return [{ text: `${program} ${paths.join(' ')}`, resolve, reject() {} }];
     });
-    return [...calls, ...reads];
+    return [...calls, ...(groups.get(undefined) ?? [])];
   }
 
   /** Sends a batch, retrying once if a previously working connection breaks. Reads are safe to repeat. */

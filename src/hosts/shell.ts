@@ -145,22 +145,22 @@ export class PersistentShell {
 
   /** Consumes the output up to a boundary. Each chunk is searched only once, as a long response has thousands. */
   async #readUntil(boundary: string): Promise<Buffer> {
-    let searched: Buffer = Buffer.alloc(0);
-    for (let n = 0; !searched.includes(boundary); n++) {
+    let tail: Buffer = Buffer.alloc(0);
+    for (let n = 0; ; n++) {
       // The constructor's listener runs first and appends the chunk.
       if (n === this.#chunks.length) await once(this.#child.stdout, 'data');
+      const chunk = assertDefined(this.#chunks[n], 'the next output');
       // The boundary may start in the previous chunk.
-      searched = Buffer.concat([
-        searched.subarray(-boundary.length),
-        assertDefined(this.#chunks[n], 'the next output'),
-      ]);
+      const searched = tail.length === 0 ? chunk : Buffer.concat([tail, chunk]);
+      const at = searched.indexOf(boundary);
+      tail = searched.subarray(-boundary.length);
+      if (at === -1) continue;
+      const rest = searched.subarray(at + boundary.length);
+      const read = this.#chunks.splice(0, n + 1, rest);
+      const consumedLength = read.reduce((sum, { length }) => sum + length, 0) - rest.length;
+      this.#length -= consumedLength;
+      return Buffer.concat(read, consumedLength - boundary.length);
     }
-    const all = Buffer.concat(this.#chunks);
-    const at = all.indexOf(boundary);
-    const rest = all.subarray(at + boundary.length);
-    this.#chunks = [rest];
-    this.#length = rest.length;
-    return Buffer.from(all.subarray(0, at));
   }
 
   close(): void {

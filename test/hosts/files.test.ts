@@ -37,7 +37,7 @@ function shadowProgram(program: string, script: string): void {
   vi.stubEnv('PATH', `${tempPath('bin')}:${process.env.PATH}`);
 }
 
-test('batched reads share one stat and one sha256sum, and a missing file spawns no process', async () => {
+test('batched reads share one stat and one sha256sum, and reading a missing file spawns no process', async () => {
   for (const program of ['stat', 'sha256sum', 'head'])
     shadowProgram(program, `echo ${program} >> ${tempPath('started')}`);
   const host = openHost();
