@@ -154,7 +154,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 async function printError(error: LabError): Promise<void> {
-  // Imported lazily, because most commands do not need the wrapping library.
+  // Imported lazily, because `lab --help` does not need it.
   const { printMessage } = await import('./layout.ts');
   printMessage(error.explain());
 }

@@ -29,7 +29,7 @@ export async function promptForConfirmation(question: Question): Promise<boolean
 /** Asks a question on the terminal. The default answer is no. */
 export async function promptYesOrNo(text: string): Promise<boolean> {
   // Imported lazily: this module is slow to load and most commands never prompt.
-  const { wrapToTerminal } = await import('./layout.ts');
+  const { wrapToTerminal } = await import('./wrap-text.ts');
   // inquirer adds a two-column prefix and would wrap in the middle of a word.
   const message = wrapToTerminal('  ', escapeControlCharacters(text), ' (y/N) yes'.length).trimStart();
   const { agrees } = await runPrompts('interrupted', (prompt) =>

@@ -37,7 +37,7 @@ interface DisplayOptions {
   readonly steps?: NodeJS.WriteStream;
 }
 
-function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, steps: NodeJS.WriteStream) {
+async function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, steps: NodeJS.WriteStream) {
   const { resume, dryRun, isBrief } = event;
   const { json = false, debug = false } = flags;
   // No in-place updates for a dry run, whose output users scroll and search, or with --debug, whose log lines
@@ -46,7 +46,7 @@ function buildReporterOptions(event: RunStartedEvent, flags: CommonCliOptions, s
   const streams = { stdout: createColourStream(steps), stderr: createColourStream(process.stderr) };
   const appearance = {
     json,
-    tty,
+    TerminalView: tty && !json ? (await import('./reporters/terminal-view.ts')).TerminalRunView : undefined,
     colours: supportsColour(steps),
     brief: isBrief,
     short: flags.full ? undefined : dryRun,
@@ -77,7 +77,7 @@ export function createTerminalSession(
   async function begin(event: RunStartedEvent) {
     // Imported lazily: the reporters are slow to load, and commands such as `lab ssh` never start a run.
     const reporters = await import('./reporters/index.ts');
-    const reporter = reporters.createRunReporter(buildReporterOptions(event, flags, steps));
+    const reporter = reporters.createRunReporter(await buildReporterOptions(event, flags, steps));
     run = { reporter, resume: event.resume, stopListening: interruptions.listen() };
   }
 

@@ -5,7 +5,7 @@ import { installEscapeFilter, createColourStream, createRawStream, styleCodes } 
 import { createStyler } from '../../src/cli/reporters/format.ts';
 import { createTestEnvironment, createTempDirectory } from './process.ts';
 import { createTestTerminal } from './screen.ts';
-import { wrapText } from '../../src/cli/layout.ts';
+import { wrapText } from '../../src/cli/wrap-text.ts';
 
 /* Untrusted output from guests and hosts on a terminal. */
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { TerminalRunView } from '../../src/cli/reporters/terminal-view.ts';
 import { createRunReporter } from '../../src/cli/reporters/index.ts';
 import { formatElapsed } from '../../src/util/text.ts';
 import type { EngineEvent } from '../../src/model/event.ts';
@@ -30,7 +31,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const defaultOptions = { json: false, tty: false, colours: false, resume: labCommand('up', '--file', 'x.yaml') };
+const defaultOptions = { json: false, colours: false, resume: labCommand('up', '--file', 'x.yaml') };
 
 async function renderPlain(events: readonly EngineEvent[], colours = false) {
   const [stdout, stderr] = [createOutputCollector(), createOutputCollector()];
@@ -278,7 +279,7 @@ it('shows binary content as a digest and identifies mode-only changes', async ()
 const UNCHANGED_CONTENT = new TextEncoder().encode('same\n');
 
 it('selects the reporter: JSON takes precedence, and pipes use plain output', async () => {
-  const render = async (options: { json?: boolean; tty?: boolean }) => {
+  const render = async (options: { json?: boolean; TerminalView?: typeof TerminalRunView }) => {
     const stdout = createOutputCollector();
     const reporter = createRunReporter({ ...defaultOptions, ...options, stdout, stderr: stdout });
     reporter.emit(createOutlineEvent(false, chapters.slice(0, 0)));
@@ -286,7 +287,7 @@ it('selects the reporter: JSON takes precedence, and pipes use plain output', as
     return stdout.text();
   };
   expect(await render({})).toBe('Lab lolcats on sandbox\n\nnothing to do: 0 steps up to date, in 0.0 s\n');
-  expect(await render({ tty: true, json: true })).toBe('');
+  expect(await render({ TerminalView: TerminalRunView, json: true })).toBe('');
 });
 
 it('formats human-readable durations', () => {

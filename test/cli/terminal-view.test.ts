@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { TerminalRunView } from '../../src/cli/reporters/terminal-view.ts';
 import { createRunReporter } from '../../src/cli/reporters/index.ts';
 import type { EngineEvent } from '../../src/model/event.ts';
 import {
@@ -21,7 +22,7 @@ const waitOptions = { timeout: 20_000 };
 function createTerminalReporter(columns = 80, rows = 24) {
   const screen = createTestTerminal(columns, rows);
   const { stream } = screen;
-  const options = { json: false, tty: true, colours: true, resume: labUp };
+  const options = { json: false, TerminalView: TerminalRunView, colours: true, resume: labUp };
   return { ...screen, reporter: createRunReporter({ ...options, stdout: stream, stderr: stream }) };
 }
 

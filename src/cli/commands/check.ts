@@ -10,7 +10,7 @@ import {
 } from '../options.ts';
 import { createTextCheckView, createJsonCheckView } from '../reporters/check.ts';
 import { createTerminalSession } from '../session.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { saveLogsOnStartFailure } from '../../experiment/run/saved-logs.ts';
 import { clusterScenarios } from '../../experiment/check/scenarios/cluster.ts';
 import { serviceScenarios } from '../../experiment/check/scenarios/service.ts';

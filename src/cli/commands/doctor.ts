@@ -8,7 +8,8 @@ import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '..
 import { type TextStyler, createStyler } from '../reporters/format.ts';
 import { createTerminalSession } from '../session.ts';
 import { supportsColour, createColourStream } from '../terminal.ts';
-import { wrapMessage, wrapToTerminal } from '../layout.ts';
+import { wrapMessage } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { advise, labCommand } from '../../model/hint.ts';
 import { formatCliHint, formatJsonLine } from '../invocation.ts';
 

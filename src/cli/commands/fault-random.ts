@@ -11,7 +11,7 @@ import {
 import { waitProgressLine } from '../progress-line.ts';
 import { formatSkipped } from '../reporters/format.ts';
 import { createTerminalSession } from '../session.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { findTestDirectory } from '../test-directory.ts';
 import type { FaultSequenceResult } from '../../experiment/random-faults/fault-sequence.ts';
 import { summarizeFigures } from '../../experiment/report/wording/figures.ts';

@@ -7,7 +7,7 @@ import type { Fault } from '../../experiment/faults/fault.ts';
 import { readFaultDescriptions } from '../../steps/active-faults.ts';
 import { createLabCliCommand, addLabSubcommand, parseDurationMs } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { randomFaultSubcommand, replayFaultSubcommand } from './fault-random.ts';
 import type { LabContext } from '../../labs/context.ts';
 

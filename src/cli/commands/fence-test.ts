@@ -6,7 +6,7 @@ import { runLiveFenceTest, type FenceTestSummary } from '../../experiment/fence-
 import { faultNameByCrashMethod } from '../../experiment/fence-tests/scenarios/crash.ts';
 import { createFullPlanOption, createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
 import { createTerminalSession } from '../session.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { otherLabCommand } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
 

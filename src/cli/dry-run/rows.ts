@@ -8,7 +8,7 @@ import { describeCommand } from '../../model/sh.ts';
 import { escapeControlCharacters, pluralize } from '../../util/text.ts';
 import { formatFileDiff } from '../../formats/change-output.ts';
 import { isAlwaysShown, isGeneratedEdit, type DisplayedChange } from './plan.ts';
-import { wrapText } from '../layout.ts';
+import { wrapText } from '../wrap-text.ts';
 
 /** The width of the host column on the left. */
 export const hostColumnWidth = 13;

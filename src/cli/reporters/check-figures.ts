@@ -4,7 +4,7 @@ import type { ScenarioFigures } from '../../experiment/verdict/measure.ts';
 import { type FigureColumn, figureColumns, formatLongestDowntime } from '../../experiment/report/wording/figures.ts';
 import type { ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { pluralize } from '../../util/text.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 
 /* Lays out the figures in the text output of `lab check`. */
 

@@ -1,7 +1,7 @@
 import type { CheckListener, CoverageGap, ResourceCheckStartEvent } from '../../experiment/check/check-run.ts';
 import { listResultDetails, type ScenarioResult } from '../../experiment/report/wording/results.ts';
 import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { waitProgressLine } from '../progress-line.ts';
 import { createColourStream, supportsColour } from '../terminal.ts';
 import { alignFigures, formatClientTotals, formatLongestOutage, listFigureColumns } from './check-figures.ts';

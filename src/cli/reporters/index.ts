@@ -1,9 +1,8 @@
 import type { DryRunFacts, EngineEvent } from '../../model/event.ts';
 import { toStepRecord } from '../../formats/change-output.ts';
-import { formatCompactPlan } from '../dry-run/screen.ts';
 import { PlainRunView } from './plain-view.ts';
 import { formatRunFailures, RunTracker, buildRunSummary } from './summary.ts';
-import { TerminalRunView } from './terminal-view.ts';
+import type { TerminalRunView } from './terminal-view.ts';
 import { createStyler } from './format.ts';
 import { printMessage } from '../layout.ts';
 import { type Advice, type Hint } from '../../model/hint.ts';
@@ -11,12 +10,12 @@ import { formatCliHint, formatJsonLine } from '../invocation.ts';
 
 interface ReporterOptions {
   readonly json: boolean;
-  /** Whether to update stdout in place. */
-  readonly tty: boolean;
+  /** Set to update stdout in place. The caller imports it, because listr2 is slow to load. */
+  readonly TerminalView?: typeof TerminalRunView;
   readonly colours: boolean;
   /** Whether plain output omits the header and up-to-date steps. */
   readonly brief?: boolean;
-  /** Must be a terminal if `tty` is set. */
+  /** Must be a terminal if `TerminalView` is set. */
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WriteStream;
   /** The command that resumes the run after a failure. */
@@ -33,15 +32,17 @@ interface View {
 
 /** Creates the reporter that displays a run's events and summary. */
 export function createRunReporter(reporterOptions: ReporterOptions) {
-  const { json, tty, colours, brief = false, stdout, stderr, resume, short } = reporterOptions;
+  const { json, TerminalView, colours, brief = false, stdout, stderr, resume, short } = reporterOptions;
   const paint = createStyler(colours);
   const history = new RunTracker();
   const textView = () =>
-    tty ? new TerminalRunView(history, paint, stdout) : new PlainRunView(history, paint, stdout, brief);
+    TerminalView ? new TerminalView(history, paint, stdout) : new PlainRunView(history, paint, stdout, brief);
   const shortView = (facts: DryRunFacts): View => ({
     handleEvent() {},
     async close() {
       if (!history.outline) return;
+      // Imported lazily, because a real run does not need the wrapping library.
+      const { formatCompactPlan } = await import('../dry-run/screen.ts');
       stdout.write(formatCompactPlan({ ...facts, outline: history.outline, steps: history.ended }, paint));
       const failures = formatRunFailures(history, paint);
       if (failures.length === 0) return;

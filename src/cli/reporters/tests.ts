@@ -1,7 +1,7 @@
 import type { TestRun } from '../../experiment/test-runner/runs.ts';
 import type { TestRunResult } from '../../experiment/test-runner/run-tests.ts';
 import { formatElapsed } from '../../util/text.ts';
-import { wrapToTerminal } from '../layout.ts';
+import { wrapToTerminal } from '../wrap-text.ts';
 import { waitProgressLine } from '../progress-line.ts';
 import { labCommand } from '../../model/hint.ts';
 import { formatCliHint } from '../invocation.ts';
