@@ -14,7 +14,7 @@ import {
   type Stats,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { readCached } from './memoize.ts';
+import { readCached } from './read-cache.ts';
 
 /** A mount point and the real directory that backs it. */
 export interface MountPoint {

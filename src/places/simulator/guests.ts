@@ -2,7 +2,7 @@ import type { NetworkInterface } from './domain-xml.ts';
 import { layoutMarkerPath } from './image-store.ts';
 import { readRedHatNics } from './red-hat/ifcfg.ts';
 import { bootMarkerPath, isRedHat } from './red-hat/release.ts';
-import { readCached } from './memoize.ts';
+import { readCached } from './read-cache.ts';
 import type { RunningDomain } from './state.ts';
 import { FileTree } from './file-tree.ts';
 import type { SimulatedMachine, SimulatedWorld } from './world.ts';

@@ -19,7 +19,7 @@ import { listBridgePorts } from './networks.ts';
 import { connectToGuest } from './ssh-login.ts';
 import { getRootFilesystemOffset } from './red-hat/layout.ts';
 import { renderXvmdProcFile } from './red-hat/processes.ts';
-import { withReadCache } from './memoize.ts';
+import { withReadCache } from './read-cache.ts';
 import { FileTree } from './file-tree.ts';
 import { findReadOnlyError } from './read-only-disk.ts';
 import type { SimulatorOptions } from './options.ts';

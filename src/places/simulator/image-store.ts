@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSy
 import { dirname, join } from 'node:path';
 import { assertNoSymlinkInPath } from './symlink-guard.ts';
 import type { SimulatorOptions } from './options.ts';
-import { readCached } from './memoize.ts';
+import { readCached } from './read-cache.ts';
 import type { PendingRename, SimulatorState } from './state.ts';
 import { FileTree } from './file-tree.ts';
 

@@ -1,12 +1,3 @@
-/** Memoises a pure function of one string. Callers must not mutate the result. */
-export function memoize<T>(compute: (text: string) => T): (text: string) => T {
-  const results = new Map<string, T>();
-  return (text) => {
-    if (!results.has(text)) results.set(text, compute(text));
-    return results.get(text) as T;
-  };
-}
-
 /** The results of `readCached`, by key. Undefined whenever the simulator may write files. */
 let readCache: Map<string, unknown> | undefined;
 

@@ -1,7 +1,7 @@
 import { getBootStage } from './guests.ts';
 import { findGuestByAddress, isSshdListening } from './network-programs.ts';
 import { isRedHat } from './red-hat/release.ts';
-import { withReadCache } from './memoize.ts';
+import { withReadCache } from './read-cache.ts';
 import { readPublicHostKey, listSupportedKeyTypes, derivePublicKey } from './ssh-keys.ts';
 import type { SimulatedMachine, SimulatedWorld } from './world.ts';
 

@@ -5,7 +5,7 @@ import { removeStaleGuestUnits } from './lab-units.ts';
 import type { SimulatorOptions } from './options.ts';
 import { runStartupFencing } from './red-hat/fence-domain.ts';
 import { updateXvmdReadiness } from './red-hat/xvmd.ts';
-import { withReadCache } from './memoize.ts';
+import { withReadCache } from './read-cache.ts';
 import { finishPendingStarts } from './start-unit.ts';
 import { SimulatedWorld } from './world.ts';
 

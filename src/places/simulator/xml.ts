@@ -1,6 +1,6 @@
 import { parseXml, XmlComment, XmlElement, type XmlNode, XmlText } from '@rgrove/parse-xml';
 import { getChildElements, escapeXml } from '../../formats/xml.ts';
-import { memoize } from './memoize.ts';
+import { memoize } from '../../util/memoize.ts';
 
 export { getChildElements, XmlElement, XmlText };
 

@@ -9,7 +9,7 @@ import { Journal } from '../../../src/engine/journal.ts';
 import { executeRun } from '../../../src/engine/scheduler.ts';
 import { type SeedOptions, SimulatedHosts, seedSimulatedHost } from '../../../src/places/simulator/index.ts';
 import { runChkconfig } from '../../../src/places/simulator/red-hat/chkconfig.ts';
-import { memoize } from '../../../src/places/simulator/memoize.ts';
+import { memoize } from '../../../src/util/memoize.ts';
 import { FileTree } from '../../../src/places/simulator/file-tree.ts';
 import type { EngineEvent, StepEvent, SummaryEvent } from '../../../src/model/event.ts';
 import type { Argv } from '../../../src/model/host.ts';

@@ -11,6 +11,7 @@ import { type Change, command, decodeText, file } from '../../../model/change.ts
 import { InvalidInputError, NotReadyError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { stepIds } from '../../../model/ids.ts';
+import { memoize, recentOutputCount } from '../../../util/memoize.ts';
 import { bootstrapSetId, getEffectiveProperties, getPacemakerRelease } from './cluster/properties.ts';
 import { matchNvpairsByName } from './resource-file/match-nvpairs.ts';
 import { findAlteredAttributes } from './resource-file/stored-values.ts';
@@ -71,10 +72,10 @@ export function renderPrimitive(
 }
 
 /**
- * Parses the output of `cibadmin -Q`.
+ * Parses the output of `cibadmin -Q`. The tree is shared, so it must not be edited.
  * @throws InvalidInputError if it is not a CIB
  */
-const parseCib = (cibXml: string) => parseXml(cibXml, 'cib', 'cibadmin -Q');
+const parseCib = memoize((cibXml) => parseXml(cibXml, 'cib', 'cibadmin -Q'), recentOutputCount);
 
 /** Whether the text is well-formed XML with a `<cib>` root. It is not checked against Pacemaker's schema. */
 export function isWellFormedCib(text: string): boolean {

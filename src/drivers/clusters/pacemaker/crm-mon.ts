@@ -11,6 +11,7 @@ import {
   listSelfAndDescendants,
 } from '../../../formats/xml.ts';
 import { readUnitState } from '../../../facts/unit-state.ts';
+import { memoize, recentOutputCount } from '../../../util/memoize.ts';
 import { poll } from '../../../util/poll.ts';
 import { task } from '../../../steps/task.ts';
 import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
@@ -175,13 +176,15 @@ function listHiddenFailCounts(root: Element, failCountXml: string | undefined): 
   );
 }
 
+const parseCrmMonXml = memoize((xml) => parseXml(xml, 'pacemaker-result', 'crm_mon'), recentOutputCount);
+
 /**
  * Parses crm_mon's XML output.
  * @param failCountXml - the output of `failCountArgv`
  * @throws InvalidInputError if the text is in any other format
  */
 export function parseCrmMon(xml: string, failCountXml?: string): PacemakerState {
-  const root = parseXml(xml, 'pacemaker-result', 'crm_mon');
+  const root = parseCrmMonXml(xml);
   const nodes = getChildElements(findElement(root, 'nodes'), 'node');
   const isJoiningOrLost = (node: Element) => isTrue(node, 'pending') || isTrue(node, 'unclean');
   const { toBeFenced, fencedAt } = parseFenceHistory(root);

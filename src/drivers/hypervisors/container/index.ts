@@ -40,8 +40,11 @@ const baseDriver = createKvmDriver({
     return libvirtDomainOperations.argv(verb, guest);
   },
   async readState(host, guest) {
-    const state = await libvirtDomainOperations.readState(host, guest);
-    return state === 'running' && (await isContainerFrozen(host, guest.name)) ? 'paused' : state;
+    const [state, isFrozen] = await Promise.all([
+      libvirtDomainOperations.readState(host, guest),
+      isContainerFrozen(host, guest.name),
+    ]);
+    return state === 'running' && isFrozen ? 'paused' : state;
   },
 });
 

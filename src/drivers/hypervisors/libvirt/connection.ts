@@ -3,6 +3,7 @@ import { type DomainFacts, parseDomainXml } from '../../../formats/domain-facts.
 import { getChildElements, parseXml } from '../../../formats/xml.ts';
 import { InvalidInputError, LabError } from '../../../model/errors.ts';
 import type { Argv, HostReader } from '../../../model/host.ts';
+import { memoize, recentOutputCount } from '../../../util/memoize.ts';
 import { savedToFileState } from '../hypervisor-driver.ts';
 
 const libvirtdHint = 'check that libvirtd is running on the host: systemctl status libvirtd';
@@ -43,12 +44,18 @@ function createNameResolver(list: string): (displayed: string) => string {
 /**
  * Splits the output of several `dumpxml` commands. Only a parser can tell where a domain ends, because libvirt
  * prints `<metadata>` as it was given, and that may contain `</domain>` on a line of its own.
- * @throws LabError if the output is not XML
+ * @throws InvalidInputError if the output is not XML
  */
-function splitDomainDumps(stdout: string, host: HostReader): readonly string[] {
+const splitDomainDumps = memoize((stdout): readonly Definition[] => {
   const text = `<domains>${stdout}</domains>`;
+  const dumps = getChildElements(parseXml(text, 'domains', 'output')).map(({ start, end }) => text.slice(start, end));
+  return dumps.map((xml) => ({ ...parseDomainXml(xml), xml }));
+}, recentOutputCount);
+
+/** @throws LabError if the output is not XML */
+function parseDomainDumps(stdout: string, host: HostReader): readonly Definition[] {
   try {
-    return getChildElements(parseXml(text, 'domains', 'output')).map(({ start, end }) => text.slice(start, end));
+    return splitDomainDumps(stdout);
   } catch (error) {
     if (!(error instanceof InvalidInputError)) throw error;
     throw new LabError(`on ${host.name}: virsh dumpxml did not return all domains: ${error.message}`, libvirtdHint);
@@ -125,7 +132,7 @@ class LibvirtClient {
     if (uuids.length === 0) return new Map();
     const dumps = uuids.map((uuid) => `dumpxml ${which === 'defined' ? '--inactive ' : ''}${uuid}`);
     const { stdout, stderr } = await host.read(this.virshArgv(dumps.join('; ')));
-    const domains = splitDomainDumps(stdout, host).map((xml) => ({ ...parseDomainXml(xml), xml }));
+    const domains = parseDomainDumps(stdout, host);
     // A domain that was removed after `virsh list` appears in an error message. If a domain is not mentioned at
     // all, the output is incomplete.
     const printed = new Set(domains.map(({ uuid }) => uuid));

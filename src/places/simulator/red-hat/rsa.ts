@@ -1,5 +1,5 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
-import { memoize } from '../memoize.ts';
+import { memoize } from '../../../util/memoize.ts';
 import type { FileTree } from '../file-tree.ts';
 import type { SimulatedWorld } from '../world.ts';
 
