@@ -1,5 +1,5 @@
-import type { LabError } from '../model/errors.ts';
-import type { Step, Task } from '../model/step.ts';
+import { LabError, readIfReachable } from '../model/errors.ts';
+import type { HostReaders, Step, Task } from '../model/step.ts';
 
 /** How to handle a wait that is making no progress. */
 export interface StallOptions {
@@ -56,4 +56,21 @@ export function createStallDetector(
     searches++;
     return false;
   };
+}
+
+/**
+ * Asks for a step's own `findPermanentCause` as often as in a stalled wait. The polled state is ignored, because it may
+ * quote a program whose messages contain the time.
+ * @returns a function to call after each poll, which throws a permanent cause
+ */
+export function createDeadEndDetector(step: Step<Task>, options: StallOptions, readers: HostReaders) {
+  const { findPermanentCause, hint } = step.waitPolicy ?? {};
+  const detectStall = createStallDetector(step, {
+    ...options,
+    async findPermanentCause() {
+      const cause = findPermanentCause && (await readIfReachable(() => findPermanentCause(readers)));
+      return cause === undefined ? undefined : new LabError(cause, hint);
+    },
+  });
+  return () => detectStall('');
 }

@@ -6,7 +6,7 @@ import type { HostReaders, WaitPolicy, Step, Task } from '../model/step.ts';
 import { type StepAssessment, assessStep } from './plan.ts';
 import { createStepReaders, type ReadContext } from './readers.ts';
 import type { EngineOptions } from './engine-options.ts';
-import { createStallDetector } from './stalls.ts';
+import { createDeadEndDetector, createStallDetector } from './stalls.ts';
 import { advise, labUp, type Hint, joinOptionalHints } from '../model/hint.ts';
 
 /**
@@ -50,6 +50,7 @@ export async function pollUntilUpToDate(
   let retriesLeft = waitPolicy?.maxRetries ?? 0;
   const rerun = rerunDependencies && (() => rerunDependencies(step, reportProgress));
   const detectStall = stalls && createStallDetector(step, stalls, rerun);
+  const assertMaySucceed = stalls && createDeadEndDetector(step, stalls, readers);
   const sleep = (ms: number) => setTimeout(ms, undefined, { signal }).catch(() => signal?.throwIfAborted());
   if (waitPolicy?.startsSlowly) await sleep(Math.min(1000, 20 * minIntervalMs));
   for (;;) {
@@ -80,6 +81,7 @@ export async function pollUntilUpToDate(
     const state = readState ? await readState(readers).catch(() => undefined) : describeWaitProblems(assessment);
     reportProgress(state ?? '', timeoutMs);
     const checkMs = performance.now() - checkStartedAt;
+    await assertMaySucceed?.();
     if (await detectStall?.(state ?? '')) startedAt = performance.now();
     // Back off as checks get slower and the wait gets longer, because polling competes with the awaited work.
     const intervalMs = Math.max(minIntervalMs, Math.min(checkMs, elapsedMs / 4), elapsedMs / 10);

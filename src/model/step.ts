@@ -31,6 +31,8 @@ export interface WaitPolicy {
   readonly hint?: Hint;
   /** Returns further advice that depends on the state of the hosts. */
   readonly findWorkaround?: (readers: HostReaders) => Promise<Hint | undefined>;
+  /** Returns a reason why waiting is pointless. The wait fails once it has given the same one twice in a row. */
+  readonly findPermanentCause?: (readers: HostReaders) => Promise<string | undefined>;
   /** Briefly describes the current state, for progress output during the wait. */
   readonly state?: (readers: HostReaders) => Promise<string>;
   /** Returns output that explains a failure, such as the tail of a console log (see src/steps/diagnostics.ts). */

@@ -8,8 +8,8 @@ import type { HostReaders, Task } from '../../../model/step.ts';
 import { waitForCondition, task } from '../../../steps/task.ts';
 import type { SelfManagedService } from '../cluster-driver.ts';
 import { unitJournalArgv, readDiagnosticOutput } from '../../../steps/diagnostics.ts';
-import { getPrimaryGuest } from '../../../config/lab.ts';
-import { flatMapAsync } from '../../../util/async-arrays.ts';
+import { getPrimaryGuest, type Guest } from '../../../config/lab.ts';
+import { filterAsync, flatMapAsync } from '../../../util/async-arrays.ts';
 import { advise, labSsh } from '../../../model/hint.ts';
 
 /** Uses `--no-block`, because the first member may not finish starting until the others do, as with etcd. */
@@ -37,15 +37,30 @@ async function planUnitStart(guest: HostReader, unit: string): Promise<readonly 
   return [...reset, command(startUnitsArgv([unit]))].map((change) => ({ ...change, on: guest.name }));
 }
 
+/** Explains why a node will stay unhealthy: its health check cannot run, or systemd has given up on one of its units. */
+async function findLastingNodeProblem({ on }: HostReaders, service: SelfManagedService, guest: Guest) {
+  const { is, isUnrunnable, message } = await service.health(on, guest);
+  if (isUnrunnable) return message;
+  if (is !== 'unhealthy' && is !== 'unclear') return undefined;
+  const hasFailed = async (unit: string) => (await readUnitState(on(guest.name), unit)).active === 'failed';
+  const [unit] = await filterAsync(service.units, hasFailed);
+  return unit && `${guest.name} is unhealthy, and its unit ${unit} has failed and is not being restarted`;
+}
+
 /** Waits until all nodes are healthy and there is exactly one leader. */
-export function waitForServiceHealthy(lab: NodesOnlyLab, { name, units, view }: SelfManagedService): Task {
+export function waitForServiceHealthy(lab: NodesOnlyLab, service: SelfManagedService): Task {
+  const { name, units, view } = service;
+  async function findPermanentCause(readers: HostReaders): Promise<string | undefined> {
+    const problems = await Promise.all(lab.guests.map((guest) => findLastingNodeProblem(readers, service, guest)));
+    return problems.find(Boolean);
+  }
   async function diagnose({ on }: HostReaders): Promise<readonly string[]> {
     const { online } = await view(on);
     const guest = lab.guests.find((node) => !online.includes(node.name)) ?? getPrimaryGuest(lab);
     return flatMapAsync(units, (unit) => readDiagnosticOutput(on(guest.name), unitJournalArgv(unit)));
   }
   const hint = advise('to repeat the health check, run: ', labSsh(getPrimaryGuest(lab).name, HEALTH_CHECK_PATH));
-  const settle = { timeoutMs: 180_000, hint, diagnose };
+  const settle = { timeoutMs: 180_000, hint, diagnose, findPermanentCause };
   const title = `Wait for ${name} to be healthy with one leader`;
   const healthy = waitForCondition(title, settle, async ({ on }) => {
     const { troubles = [] } = await view(on);

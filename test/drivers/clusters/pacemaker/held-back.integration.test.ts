@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readCib } from '../../../../src/drivers/clusters/pacemaker/cib.ts';
 import { readPacemakerState } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { readHeldBackResources } from '../../../../src/drivers/clusters/pacemaker/diagnosis/held-back.ts';
+import { readBlockedResources } from '../../../../src/drivers/clusters/pacemaker/diagnosis/held-back.ts';
 import { assertDefined } from '../../../../src/util/assert-defined.ts';
 import { type CibSections, createClusterInFile, dummyXml, metaXml, nodeNames, ruleXml } from './cluster-in-file.ts';
 
@@ -21,13 +21,13 @@ const onlyFor = (type: string) => ruleXml(`<rsc_expression class="ocf" provider=
 const optIn = 'symmetric-cluster=false';
 const tag = '<tags><tag id="all"><obj_ref id="web"/></tag></tags>';
 
-/** Says whether `web`, which must be inactive, is so on purpose. */
-async function isHeldBack(sections: Partial<CibSections>): Promise<boolean> {
+/** Says why `web`, which must be inactive, will stay so. */
+async function judge(sections: Partial<CibSections>) {
   const { host } = createClusterInFile({ resources: web, ...sections });
   const state = assertDefined(await readPacemakerState(host), 'the state');
   expect((state.promotable.length > 0 ? state.promoted : state.runs).get('web') ?? []).toEqual([]);
-  const heldBack = await readHeldBackResources(host, state, await readCib(host), (id) => id.startsWith('cli-ban-'));
-  return heldBack.includes('web');
+  const blocked = await readBlockedResources(host, state, await readCib(host), (id) => id.startsWith('cli-ban-'));
+  return { isHeldBack: blocked.heldBack.includes('web'), isUnplaceable: blocked.unplaceable.includes('web') };
 }
 
 test.for<[string, Partial<CibSections>]>([
@@ -45,7 +45,7 @@ test.for<[string, Partial<CibSections>]>([
   ['promoted-max', { resources: promotable('promoted-max=0') }],
   ['target-role=Unpromoted', { resources: promotable('target-role=Unpromoted') }],
 ])('a resource is held back on purpose by %s', async ([, sections]) => {
-  expect(await isHeldBack(sections)).toBe(true);
+  expect(await judge(sections)).toEqual({ isHeldBack: true, isUnplaceable: false });
 });
 
 test.for<[string, Partial<CibSections>]>([
@@ -79,10 +79,6 @@ test.for<[string, Partial<CibSections>]>([
     'is followed by a disabled resource, but does not depend on it',
     { resources: off + web, constraints: follows('off', 'web') + needsNetwork() },
   ],
-  [
-    'must keep away from a clone that runs everywhere',
-    { resources: `<clone id="c">${dummyXml('all')}</clone>${web}`, constraints: follows('web', 'c', '-INFINITY') },
-  ],
   ['has no promotion score', { resources: promotable() }],
   [
     'has no promotion score, and runs only on a remote node',
@@ -93,6 +89,14 @@ test.for<[string, Partial<CibSections>]>([
     },
   ],
   ['overrides a default promoted-max', { resources: promotable('promoted-max=1'), others: defaults('promoted-max=0') }],
-])('a resource is not held back on purpose if it %s', async ([, sections]) => {
-  expect(await isHeldBack(sections)).toBe(false);
+])('a resource may yet start if it %s', async ([, sections]) => {
+  expect(await judge(sections)).toEqual({ isHeldBack: false, isUnplaceable: false });
+});
+
+test('a resource that must keep away from a clone that runs everywhere is unplaceable, but not on purpose', async () => {
+  const resources = `<clone id="c">${dummyXml('all')}</clone>${web}`;
+
+  const result = await judge({ resources, constraints: follows('web', 'c', '-INFINITY') });
+
+  expect(result).toEqual({ isHeldBack: false, isUnplaceable: true });
 });

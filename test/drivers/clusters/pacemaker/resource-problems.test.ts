@@ -23,6 +23,7 @@ interface Cluster {
   readonly constraints?: string;
   /** What the scheduler says is stopped on purpose (held-back.integration.test.ts). */
   readonly heldBack?: readonly string[];
+  readonly unplaceable?: readonly string[];
   /** The text of `cluster.resources`. */
   readonly file?: string;
 }
@@ -34,6 +35,7 @@ function judge({
   resources = primitive('web'),
   constraints = '',
   heldBack = [],
+  unplaceable = [],
   file = '',
 }: Cluster) {
   const state = parseCrmMon(
@@ -49,6 +51,7 @@ function judge({
     state,
     configuration,
     heldBack,
+    unplaceable,
     isInResourceFile: (text) => file.includes(text),
   });
   return problems.map(({ severity, name }) => `${severity} ${name}`);
@@ -59,6 +62,7 @@ const disabledDb = primitive('db', meta('target-role', 'Stopped'));
 test.for<[string, Cluster, string[]]>([
   ['runs', { status: started('web') }, []],
   ['is stopped for no visible reason', { status: stopped('web') }, ['pending resource-stopped']],
+  ['has contradictory constraints', { status: stopped('web'), unplaceable: ['web'] }, ['error resource-stopped']],
   [
     'is stopped by fail counts that crm_mon’s history omits',
     { status: stopped('web'), failCounts: failCount('a') + failCount('b') },

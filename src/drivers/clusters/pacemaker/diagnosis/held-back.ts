@@ -57,32 +57,43 @@ async function listLeftInactive(host: HostReader, trial: TrialCib, ids: readonly
   return result ? ids.filter((id) => isInactive(result, id)) : [];
 }
 
+/** The inactive primitives that the configuration keeps from starting or from being promoted. */
+export interface BlockedResources {
+  /** Those that are inactive on purpose, directly or through one that they depend on. */
+  readonly heldBack: readonly string[];
+  /** Those whose constraints contradict each other, so that waiting for them is pointless. */
+  readonly unplaceable: readonly string[];
+}
+
 /**
- * Lists the inactive primitives that the configuration keeps from starting or from being promoted, directly or through
- * one that they depend on.
+ * Asks the scheduler which inactive primitives would stay inactive under the best conditions.
  * @param cib - the output of `cibadmin --query`
  * @param isLeftover - whether a constraint was left behind by a command, and so shows no intention
  */
-export async function readHeldBackResources(
+export async function readBlockedResources(
   host: HostReader,
   state: PacemakerState,
   cib: string,
   isLeftover: (id: string) => boolean,
-): Promise<readonly string[]> {
+): Promise<BlockedResources> {
   const { runs, fenceDevices, broken, disabled } = state;
   const inactive = [...runs.keys()].filter(
     (id) => isInactive(state, id) && !fenceDevices.includes(id) && !broken.includes(id),
   );
-  if (inactive.every((id) => disabled.includes(id))) return inactive;
+  if (inactive.every((id) => disabled.includes(id))) return { heldBack: inactive, unplaceable: [] };
 
   const unlinked = buildBestCaseCib(cib, isLeftover);
   unlinkResources(unlinked);
   const direct = await listLeftInactive(host, unlinked, inactive);
 
-  // Constraints that contradict each other also stop a resource, but that is nobody's intention.
+  const others = inactive.filter((id) => !direct.includes(id));
+  if (others.length === 0) return { heldBack: direct, unplaceable: [] };
+
+  const indirect = await listLeftInactive(host, buildBestCaseCib(cib, isLeftover), others);
   const configuration = parseCibConfiguration(cib);
   const linked = new Set(direct.flatMap((id) => listLinkedPrimitives(configuration, id)));
-  const others = inactive.filter((id) => linked.has(id) && !direct.includes(id));
-  if (others.length === 0) return direct;
-  return [...direct, ...(await listLeftInactive(host, buildBestCaseCib(cib, isLeftover), others))];
+  return {
+    heldBack: [...direct, ...indirect.filter((id) => linked.has(id))],
+    unplaceable: indirect.filter((id) => !linked.has(id)),
+  };
 }

@@ -16,7 +16,7 @@ import { toFencingGapCause } from '../fencing/checks.ts';
 import { createFencingContext } from '../fencing/steps.ts';
 import { readFailedHealthChecks } from './health.ts';
 import { isMentionedInResourceFile } from '../resource-file/scan.ts';
-import { readHeldBackResources } from './held-back.ts';
+import { readBlockedResources } from './held-back.ts';
 import { isUnreadyReplicaAccepted, listReplicaProblems } from './replicas.ts';
 import { addUnscoredSuccessors } from './successors.ts';
 import { isLeftoverBan, listResourceProblems } from './resource-problems.ts';
@@ -104,14 +104,14 @@ export async function readPacemakerProblems(
   ]);
   if (!state) return [createMissingNodeProblem(`Pacemaker is not responding on ${node}`)];
   const isInResourceFile = (text: string) => isMentionedInResourceFile(lab, text);
-  const heldBack = await readHeldBackResources(readers.host, state, cib, (id) => isLeftoverBan(id, isInResourceFile));
+  const blocked = await readBlockedResources(readers.host, state, cib, (id) => isLeftoverBan(id, isInResourceFile));
   const configuration = parseCibConfiguration(cib);
   const canRejoin = Boolean(lab.cluster.rejoin?.length);
   return [
     ...listSettingWarnings(lab, state, node),
     ...(await readFencingProblems(createFencingContext(readers, lab, agents, state, members))),
     ...listUnappliedParts(lab, cib),
-    ...listResourceProblems({ node, state, configuration, heldBack, isInResourceFile, canRejoin }),
+    ...listResourceProblems({ node, state, configuration, ...blocked, isInResourceFile, canRejoin }),
     ...listReplicaProblems(await addUnscoredSuccessors(readers.host, state), node, isUnreadyReplicaAccepted(lab)),
     ...listDegradedWarnings(state),
     ...failedChecks.map(createHealthCheckProblem),

@@ -9,17 +9,16 @@ import { getCibAttributes, getElementId } from '../cib-attributes.ts';
 import { isCibFalse } from '../cib.ts';
 import { listFailuresOf, type PacemakerState } from '../crm-mon.ts';
 import { listLineage, listLinkedPrimitives, listRelatedConstraints } from '../resource-file/links.ts';
+import type { BlockedResources } from './held-back.ts';
 
 /* Decides which resources are not working, and which of them the user has stopped on purpose. */
 
 /** A cluster, as one node sees it. */
-export interface ResourceReading {
+export interface ResourceReading extends BlockedResources {
   readonly node: string;
   readonly state: PacemakerState;
   /** The CIB's `<configuration>`. */
   readonly configuration: Element;
-  /** The inactive primitives that are inactive on purpose (held-back.ts). */
-  readonly heldBack: readonly string[];
   /** Whether `cluster.resources` contains a setting or ID. */
   readonly isInResourceFile: (text: string) => boolean;
   /** Whether lab.yaml defines `cluster.rejoin`. */
@@ -156,11 +155,12 @@ function findPlacementProblem(reading: ResourceReading, id: string): ClusterProb
     const message = `${resource} is not ${role} on any guest, and is banned from ${nodes}`;
     return { ...common, name: 'resource-banned', message, fix: createClearFix(resource, node) };
   }
+  // A resource may be waiting for a node attribute, which agents such as ocf:pacemaker:ping set after a delay.
+  const mayChange = !reading.unplaceable.includes(id) && (!isRunning || state.awaitingPromotion.includes(id));
   return {
     ...common,
     name: isRunning ? 'resource-not-promoted' : 'resource-stopped',
-    // A resource may be waiting for a node attribute, which agents such as ocf:pacemaker:ping set after a delay.
-    severity: isRunning && !state.awaitingPromotion.includes(id) ? 'error' : 'pending',
+    severity: mayChange ? 'pending' : 'error',
     message: `${id} is not ${role} on any guest${describeRelatedConfig(reading, id)}`,
     fix: {
       message: 'see how the scheduler rates each node',
