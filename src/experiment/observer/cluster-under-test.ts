@@ -9,6 +9,7 @@ import { listGuestsWhereActive } from '../clusters/instances.ts';
 import { ClusterObserver } from './cluster-observer.ts';
 import { assertValidExpectations } from './expectations.ts';
 import type { ResourceExpectation } from '../history/cluster-state.ts';
+import type { ClusterSample } from '../history/fault-history.ts';
 import type { Host } from '../../model/host.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import type { LabContext } from '../../labs/context.ts';
@@ -35,6 +36,8 @@ export class ClusterUnderTest {
   /** The resources that were initially running. They must be running for the cluster to count as healthy. */
   running: readonly TopLevelResource[];
   readonly initialView: ClusterView;
+  /** The sample since which the cluster has been healthy and unchanged, if it was when it was last observed. */
+  healthySince: ClusterSample | undefined;
 
   /** @param view - the cluster's initial state */
   constructor(

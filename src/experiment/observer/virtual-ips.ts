@@ -1,4 +1,4 @@
-import { runOrThrow } from '../../util/run-or-throw.ts';
+import { readOrThrow } from '../../util/run-or-throw.ts';
 import { listGuestNics } from '../../config/networks.ts';
 import { getGuestByName } from '../../config/lab.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
@@ -9,7 +9,7 @@ import type { LabContext } from '../../labs/context.ts';
  * @throws LabError
  */
 export async function readVirtualIps({ lab, hosts }: LabContext, guest: string): Promise<readonly string[]> {
-  const { stdout } = await runOrThrow(hosts.host(guest), ['ip', '-o', '-4', 'address', 'show', 'scope', 'global']);
+  const { stdout } = await readOrThrow(hosts.host(guest), ['ip', '-o', '-4', 'address', 'show', 'scope', 'global']);
   const assigned = listGuestNics(lab, getGuestByName(lab, guest)).map(({ address }) => address);
   const extra = [...stdout.matchAll(/ inet ([\d.]+)/g)].flatMap(([, item = '']) =>
     assigned.includes(item) ? [] : item,

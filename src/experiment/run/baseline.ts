@@ -32,9 +32,10 @@ export async function establishBaseline(
   );
   const timeoutScale = await getObserverTimeoutScale(tested.context);
   const limits = Object.fromEntries(Object.entries(shortLimits).map(([name, ms]) => [name, ms * timeoutScale]));
+  tested.healthySince = undefined;
   const recordHealth = async (overrides: Partial<PeriodTimeouts>) => {
     const recorder = new HistoryRecorder(tested, undefined, required);
-    await recorder.waitUntilHealthy(overrides);
+    await recorder.waitUntilStillHealthy(overrides);
     await recorder.collectEvidence();
     return recorder;
   };

@@ -38,6 +38,7 @@ export async function createCheckpoint(
   const pausedMs = performance.now() - startedAt;
   // The guests were paused for the snapshot, so their connections may have dropped.
   await tested.observer.disconnect();
+  tested.healthySince = undefined;
   return new LabCheckpoint(tested, saved, isHealthy, pausedMs);
 }
 

@@ -15,7 +15,13 @@ import { joinWithAnd } from '../../util/text.ts';
 import { describeClusterEvent } from '../history/events.ts';
 import type { ExperimentRunner } from './experiment.ts';
 import { collectViolationEvidence } from '../observer/evidence/collect.ts';
-import { assessPeriod, hasConverged, type PeriodProgress } from '../verdict/assess-period.ts';
+import {
+  assessPeriod,
+  getSettledAt,
+  hasConverged,
+  listSteadySamples,
+  type PeriodProgress,
+} from '../verdict/assess-period.ts';
 import { checkPeriod, checkRequests } from '../verdict/checkers/all.ts';
 import { checkSplitBrain, findSplitBrains } from '../verdict/checkers/split-brain.ts';
 import { listPrimariesToRejoin } from '../verdict/rejoin.ts';
@@ -60,8 +66,8 @@ export class HistoryRecorder {
   readonly #tested: ClusterUnderTest;
   readonly #resources: readonly TopLevelResource[];
   readonly #runner: Logs | undefined;
-  /** Samples that showed a split-brain during an action. They become the first samples of the next period. */
-  readonly #splitBrainSamples: ClusterSample[] = [];
+  /** The first samples of the next period, such as those that showed a split-brain during an action. */
+  readonly #earlySamples: ClusterSample[] = [];
 
   /**
    * @param runner - undefined if the logs are not being followed
@@ -102,14 +108,25 @@ export class HistoryRecorder {
   }
 
   /**
+   * Like `waitUntilHealthy`, but counts the time for which the cluster has already been seen healthy and unchanged.
+   * Only lab's recorders may have acted on the cluster since.
+   */
+  waitUntilStillHealthy(limits: Partial<PeriodTimeouts> = {}): Promise<boolean> {
+    const { healthySince } = this.#tested;
+    if (healthySince) this.#earlySamples.push(healthySince);
+    return this.waitUntilHealthy(limits);
+  }
+
+  /**
    * Awaits an action, checking for split-brain whenever a guest acquires an IP address or mount in the meantime.
    */
   async watchDuring<T>(action: Promise<T>): Promise<T> {
     const { observer } = this.#tested;
+    this.#tested.healthySince = undefined;
     const checkSplitBrain = async () => {
       const first = await observer.sample(this.#resources);
       if (findSplitBrains(this.history, first).length === 0) return;
-      this.#splitBrainSamples.push(first, await observer.sample(this.#resources, Date.now()));
+      this.#earlySamples.push(first, await observer.sample(this.#resources, Date.now()));
     };
     let checks = Promise.resolve();
     observer.onGain = () => {
@@ -161,7 +178,7 @@ export class HistoryRecorder {
     const requests = await awaitWithProgress(
       this.#tested.context.session,
       describeWait,
-      collectRequests(source, this.history),
+      collectRequests(source, this.history, getSettledAt(this.history)),
     );
     this.#history = { ...this.#history, ...requests };
     const { operations } = requests.clients ?? {};
@@ -252,13 +269,17 @@ export class HistoryRecorder {
         /^(nothing|fault)$/.test(action.after) ? 0 : inspection.stabilityWindowMs,
       ),
     };
-    const period = { ...action, limits, samples: this.#splitBrainSamples.splice(0), failures: [] };
+    const period = { ...action, limits, samples: this.#earlySamples.splice(0), failures: [] };
     this.#history = { ...this.#history, periods: [...this.#history.periods, period] };
     const what =
       action.message === ''
         ? 'waiting for the cluster to become healthy'
         : `observing the cluster after "${action.message}"`;
-    return awaitWithProgress(context.session, () => what, this.#takeSamples(action.after === 'setup' ? 0 : Date.now()));
+    const sampling = this.#takeSamples(action.after === 'setup' ? 0 : Date.now());
+    const progress = await awaitWithProgress(context.session, () => what, sampling);
+    const isHealthy = !isFaultActive(this.history) && hasConverged(this.history);
+    this.#tested.healthySince = isHealthy ? listSteadySamples(this.history, this.#lastPeriod)[0] : undefined;
+    return progress;
   }
 
   /** @param disruptedAt - when the cluster was last disrupted, in epoch milliseconds, or 0 before the fault */

@@ -90,9 +90,13 @@ export async function withCpuPressure(runner: ExperimentRunner, source: RequestS
 
 /**
  * Waits until the requests show whether a settled cluster is available, and returns them.
+ * @param settledAt - since when the cluster has not changed, in epoch milliseconds
  * @throws InterruptedError
  */
-export function collectRequests(source: RequestSource, history: FaultHistory): Promise<RecordedRequests> {
-  const settledAt = Date.now();
+export function collectRequests(
+  source: RequestSource,
+  history: FaultHistory,
+  settledAt = Date.now(),
+): Promise<RecordedRequests> {
   return source.measure((soFar) => canJudgeAvailability({ ...history, ...soFar }, settledAt), !isFaultActive(history));
 }

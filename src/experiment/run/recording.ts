@@ -84,7 +84,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
     callLogPath !== undefined && rm(callLogPath, { force: true }),
   ]);
   const began = Date.now();
-  const healthFollowers = followHealth(context);
+  const healthFollowers = followHealth(context, logFollowers);
   const journals = () =>
     [...logFollowers, ...healthFollowers].flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
   const labFile = session.chosen.file === undefined ? '' : renderSharedLabFile(lab.source);
@@ -136,12 +136,18 @@ function followLogs({ lab, hosts, place }: LabContext): readonly LogFollower[] {
 }
 
 /** Follows each node's health if lab.yaml defines a non-Pacemaker service. */
-function followHealth({ lab, hosts }: LabContext): readonly HealthFollower[] {
+function followHealth({ lab, hosts }: LabContext, logs: readonly LogFollower[]): readonly HealthFollower[] {
   const { service } = getDrivers(lab).cluster;
   if (!service) return [];
   const on = (name: HostName) => hosts.host(name);
   const { guests } = filterLabToNodes(lab);
-  return guests.map((guest) => new HealthFollower(guest.name, () => service.health(on, guest)));
+  const isQuietSince = (at: number): boolean =>
+    followers.some(({ isLeader }) => isLeader) &&
+    [...logs, ...followers].every(({ journal }) => (journal.at(-1)?.at ?? 0) < at);
+  const followers = guests.map(
+    (guest) => new HealthFollower(guest.name, () => service.health(on, guest), isQuietSince),
+  );
+  return followers;
 }
 
 /**

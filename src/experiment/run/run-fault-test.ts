@@ -53,7 +53,7 @@ export async function runFaultTest(
   const options = { ...requested, faults: requested.faults.map((fault) => limitToMembers(fault, members, guests)) };
   const recorder = new HistoryRecorder(tested, runner);
   try {
-    if (await recorder.waitUntilHealthy()) await injectAndObserve(tested, runner, recorder, options);
+    if (await recorder.waitUntilStillHealthy()) await injectAndObserve(tested, runner, recorder, options);
     else await recorder.collectEvidence();
     return recorder.history;
   } finally {

@@ -31,21 +31,16 @@ const listPlacements = ({ expectations }: FaultHistory, sample: ClusterSample) =
 
 /** Determines whether the cluster has finished reacting to the action that began a period. */
 export function assessPeriod(history: FaultHistory, period: ObservationPeriod): PeriodProgress {
-  const { samples, limits } = period;
-  const last = samples.at(-1);
+  const { limits } = period;
+  const last = period.samples.at(-1);
   if (!last) return { state: 'pending' };
 
   const recoveryAction = getRecoveryAction(history, period, last);
-  const findViolations = selectExpectedState(history, period, recoveryAction);
-  const finalFingerprint = getFingerprint(history, period, last);
-  const steadySamples = takeTrailingSamples(
-    samples,
-    (sample) => findViolations(sample).length === 0 && getFingerprint(history, period, sample) === finalFingerprint,
-  );
+  const steadySamples = listSteadySamples(history, period);
   if (steadySamples.length > 1 && getSpanMs(steadySamples) >= limits.steadyMs)
     return { state: 'settled', recoveryAction };
 
-  const violations = findViolations(last);
+  const violations = selectExpectedState(history, period, recoveryAction)(last);
   // A blocked recovery ends the history, so this is the last chance to check the services.
   const remaining = recoveryAction ? findAvailabilityViolations(history, last) : violations;
   if (last.at - period.at > limits.maxBusyMs)
@@ -53,6 +48,31 @@ export function assessPeriod(history: FaultHistory, period: ObservationPeriod): 
   const isStuck =
     violations.length > 0 && getIdleMs(history, period, last) > getIdleTimeoutMs(history, period, last, violations);
   return isStuck ? { state: 'stuck', violations: remaining } : { state: 'pending' };
+}
+
+/** Returns the samples at the end of a period that all show the same, expected state. */
+export function listSteadySamples(history: FaultHistory, period: ObservationPeriod): readonly ClusterSample[] {
+  const last = period.samples.at(-1);
+  if (!last) return [];
+  const findViolations = selectExpectedState(history, period, getRecoveryAction(history, period, last));
+  const finalFingerprint = getFingerprint(history, period, last);
+  return takeTrailingSamples(
+    period.samples,
+    (sample) => findViolations(sample).length === 0 && getFingerprint(history, period, sample) === finalFingerprint,
+  );
+}
+
+/**
+ * Returns when the cluster reached the state in which a history ends, whether that is the expected one or not.
+ * @returns epoch milliseconds, or undefined if the last period has no samples
+ */
+export function getSettledAt(history: FaultHistory): number | undefined {
+  const period = history.periods.at(-1);
+  const last = period?.samples.at(-1);
+  if (!period || !last) return undefined;
+  // Any state is the expected one if the service need not react.
+  if (getActiveRule(history, period)?.reaction === 'may-move') return last.at;
+  return listSteadySamples(history, period)[0]?.at ?? last.at - getIdleMs(history, period, last);
 }
 
 /** Checks whether the cluster is in the expected state at the end of a history, whatever happened on the way. */

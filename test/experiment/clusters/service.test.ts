@@ -21,7 +21,11 @@ test('the recorder reports each guest state change once', async () => {
   const hosts = fakeServiceHosts(responses);
   const initialEvents = buildInitialEvents(['e1', 'e2', 'e3'], await service.view(hosts));
   const e1 = assertDefined(lab.guests[0], 'e1');
-  const follower = new HealthFollower('e1', () => service.health(hosts, e1));
+  const follower = new HealthFollower(
+    'e1',
+    () => service.health(hosts, e1),
+    () => false,
+  );
   const events = () =>
     parseClusterEvents(follower.journal, initialEvents, createServiceTestAdapter(service, [])).map(
       describeClusterEvent,
@@ -34,6 +38,20 @@ test('the recorder reports each guest state change once', async () => {
   follower.stop();
 
   expect(events()).toEqual(['e1: lost', 'etcd on e1: stopped', 'e1: in the cluster', 'etcd on e1: started']);
+});
+
+test('the health check of a quiet service runs less often', async () => {
+  const counts = { quiet: 0, changing: 0 };
+  const follow = (kind: keyof typeof counts) => {
+    const read = async () => ({ guest: 'e1', is: 'healthy', message: `run ${++counts[kind]}` }) as const;
+    return new HealthFollower('e1', read, () => kind === 'quiet');
+  };
+  const followers = [follow('quiet'), follow('changing')];
+
+  await expect.poll(() => counts.quiet, { timeout: 20_000 }).toBe(2);
+  for (const follower of followers) follower.stop();
+
+  expect(counts.changing).toBeGreaterThanOrEqual(4);
 });
 
 describe('faults', () => {

@@ -1,8 +1,9 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ClusterView } from '../../../src/drivers/clusters/view.ts';
 import { parseLab } from '../../../src/labs/parse-lab.ts';
 import type { ExperimentRunner } from '../../../src/experiment/run/experiment.ts';
 import { type FaultTestOptions, runFaultTest } from '../../../src/experiment/run/run-fault-test.ts';
+import { HistoryRecorder } from '../../../src/experiment/run/history-recorder.ts';
 import { getClusterInspector, ClusterUnderTest } from '../../../src/experiment/observer/cluster-under-test.ts';
 import * as evidence from '../../../src/experiment/observer/evidence/collect.ts';
 import * as faults from '../../../src/experiment/faults/inject.ts';
@@ -113,6 +114,47 @@ test('a fault that the cluster does not notice is recorded as a violation', asyn
 
 test('injects no fault into an unhealthy cluster', async () => {
   expect(await recordFault({ before: '-O' })).toEqual({ steps: ['evidence'], types: ['unhealthy'] });
+});
+
+describe('a cluster that must stay healthy for 5 s before a fault', () => {
+  /** Returns the cluster, and a function that counts the samples, one per second, that a wait takes. */
+  function fakeService() {
+    const cluster = fakeHealthyCluster();
+    Object.assign(cluster, { inspection: { ...cluster.inspection, stabilityWindowMs: 5000 } });
+    let samples = 0;
+    const script = { state: '--' as ScriptedState };
+    cluster.observer.sample = () => Promise.resolve(buildClusterSample(script.state, Date.now() + 1000 * ++samples));
+    async function countSamples(): Promise<number> {
+      const before = samples;
+      expect(await new HistoryRecorder(cluster).waitUntilStillHealthy()).toBe(true);
+      return samples - before;
+    }
+    return { cluster, script, countSamples };
+  }
+
+  test('is watched for that long only once', async () => {
+    const { countSamples } = fakeService();
+
+    expect([await countSamples(), await countSamples()]).toEqual([6, 1]);
+  });
+
+  test('is watched again if it has changed in between', async () => {
+    const { script, countSamples } = fakeService();
+    await countSamples();
+
+    script.state = ['--', { failed: ['the unit has restarted'] }];
+
+    expect(await countSamples()).toBe(6);
+  });
+
+  test('is watched again after lab has acted on it', async () => {
+    const { cluster, countSamples } = fakeService();
+    await countSamples();
+
+    await new HistoryRecorder(cluster).watchDuring(Promise.resolve());
+
+    expect(await countSamples()).toBe(6);
+  });
 });
 
 test('remembers the servers when restoring the cluster', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hasConverged } from '../../../src/experiment/verdict/assess-period.ts';
+import { getSettledAt, hasConverged } from '../../../src/experiment/verdict/assess-period.ts';
 import {
   promotableWeb,
   refusal,
@@ -203,4 +203,14 @@ describe('hasConverged', () => {
   test('is false for an empty history', () => {
     expect(hasConverged(simulatePeriods([]).history)).toBe(false);
   });
+});
+
+test.for<[string, StateTimeline, number]>([
+  ['has failed over', { 0: 'A-', 2: '--', 4: '-A' }, 4],
+  ['has failed over, and then opened its port', { 0: '--', 2: ['-A', { refusals: [refusal] }], 6: '-A' }, 6],
+  ['is stuck', { 0: 'A-', 3: '--' }, 3],
+])('requests count from when the cluster last changed if it %s', ([, story, second]) => {
+  const { history } = simulateFault({ story });
+
+  expect(getSettledAt(history)).toBe(history.periods[1]!.at + 1000 * second);
 });

@@ -5,7 +5,7 @@ import { usesManagedFencing } from '../../../drivers/clusters/pacemaker/resource
 import { isClusterManaged } from '../../../drivers/manual-cluster.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
-import { runOrThrow } from '../../../util/run-or-throw.ts';
+import { readOrThrow } from '../../../util/run-or-throw.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import type { FailoverSettings } from '../../history/cluster-state.ts';
 
@@ -18,7 +18,7 @@ export async function readFailoverSettings(
   lab: Lab,
   resources: readonly TopLevelResource[],
 ): Promise<FailoverSettings> {
-  const { stdout } = await runOrThrow(node, ['corosync-cmapctl', 'runtime.config.totem.']);
+  const { stdout } = await readOrThrow(node, ['corosync-cmapctl', 'runtime.config.totem.']);
   const getTimeoutMs = (name: string) => {
     const [, value] = new RegExp(`\\.totem\\.${name} \\(u32\\) = (\\d+)`).exec(stdout) ?? [];
     if (value === undefined) throw new LabError(`corosync-cmapctl on ${node.name} does not list the ${name} timeout`);

@@ -1,18 +1,24 @@
 import { setTimeout } from 'node:timers/promises';
+import { isServiceLeader } from '../../../drivers/clusters/service/view.ts';
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { getErrorMessage } from '../../../model/errors.ts';
 import { formatHealthLogLines } from '../../clusters/service/events.ts';
 import type { ReportLogEntry } from '../../history/log-entry.ts';
 
-/** The delay between runs of a guest's health check. */
-const pollIntervalMs = 500;
+/** The delay between runs of a guest's health check. It takes as much CPU time as several client requests. */
+const pollIntervalMs = { changing: 500, quiet: 2000 };
 
 /** Polls a guest's health and records every change. */
 export class HealthFollower {
   readonly journal: ReportLogEntry[] = [];
+  /** Whether the guest last reported itself as the leader. */
+  isLeader = false;
   readonly #abortController = new AbortController();
+  readonly #isQuietSince: (at: number) => boolean;
 
-  constructor(guest: string, read: () => Promise<ServiceNodeHealth>) {
+  /** @param isQuietSince - whether nothing suggests that the service has changed since a time in epoch milliseconds */
+  constructor(guest: string, read: () => Promise<ServiceNodeHealth>, isQuietSince: (at: number) => boolean) {
+    this.#isQuietSince = isQuietSince;
     this.#follow(read).catch((error: unknown) => {
       const text = `health monitoring stopped: ${getErrorMessage(error)}`;
       this.journal.push({ at: Date.now(), from: guest, text });
@@ -38,8 +44,19 @@ export class HealthFollower {
       const lines = formatHealthLogLines(health);
       for (const text of lines) if (!previousLines.includes(text)) this.journal.push({ at, from: health.guest, text });
       previousLines = lines;
-      const shouldContinue = await setTimeout(pollIntervalMs, true, { signal, ref: false }).catch(() => false);
-      if (!shouldContinue) return;
+      this.isLeader = isServiceLeader(health);
+      if (!(await this.#waitUntilDue(requestedAt))) return;
     }
+  }
+
+  /** @returns false if the follower has been stopped */
+  async #waitUntilDue(requestedAt: number): Promise<boolean> {
+    const { signal } = this.#abortController;
+    for (let ms = 0; ms < pollIntervalMs.quiet; ms += pollIntervalMs.changing) {
+      if (!(await setTimeout(pollIntervalMs.changing, true, { signal, ref: false }).catch(() => false))) return false;
+      // A program may log a change just before it takes effect.
+      if (!this.#isQuietSince(requestedAt - pollIntervalMs.changing)) break;
+    }
+    return true;
   }
 }

@@ -114,8 +114,10 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
     outages: listOutages(stream, excusedUntil),
     flapping: assessFlapping(stream, { excusedUntil, countsFrom, failback: findFailback(history) }),
   }));
+  // The last successes must show that the failures have stopped since they ceased to be excused.
+  const successesFrom = Number.isFinite(excusedUntil) ? Math.max(settledAt, excusedUntil) : settledAt;
   const isSteady = ({ requests, outages, flapping }: (typeof streams)[number]) => {
-    const successes = requests.filter(({ from, answered }) => answered && from >= settledAt).length;
+    const successes = requests.filter(({ from, answered }) => answered && from >= successesFrom).length;
     return successes >= minSteadySuccesses && !outages.some(({ isOngoing }) => isOngoing) && flapping.hasStopped;
   };
   const isDown = ({ outages, maxDowntimeMs }: (typeof streams)[number]) =>
