@@ -76,8 +76,6 @@ export interface ServiceNodeHealth {
    * - `silent`: the guest is running but not responding.
    */
   readonly is: 'healthy' | 'unhealthy' | 'unclear' | 'halted' | 'silent';
-  /** Set if the guest could not start the program, for example because its interpreter is missing. */
-  readonly isUnrunnable?: true;
   /** The leader, as reported by a healthy guest. */
   readonly leader?: string;
   /** A human-readable summary, such as `e1 is following e2`. */

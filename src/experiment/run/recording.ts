@@ -76,7 +76,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const adapter = getClusterTestAdapter(lab);
   const guests = lab.guests.map((guest) => guest.name);
   const logFollowers = followLogs(context);
-  const [initialView, versions] = await Promise.all([
+  const [initialView, versions, knowsSecrets] = await Promise.all([
     cluster.service?.view((node) => hosts.host(node)) ??
       queryAnyNode(context, (node) => cluster.view(hosts.host(node))),
     readVersions(context),
@@ -109,7 +109,8 @@ export async function startRecording(context: LabContext, name: string, callLogP
     const needsDiagnostics =
       outcome.passed !== true && !session.signal?.aborted && context.place.capabilities.hasRealGuests;
     const reading = needsDiagnostics ? collectDiagnosticFiles(context) : new Map<string, string>();
-    const [files] = await Promise.all([reading, ...logFollowers.map((logs) => logs.stop())]);
+    const secrets = knowsSecrets || session.signal?.aborted ? undefined : registerClusterSecrets(context);
+    const [files] = await Promise.all([reading, secrets, ...logFollowers.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of logFollowers)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
     for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), text);
@@ -168,11 +169,14 @@ async function queryAnyNode<T>(
   return early ?? Promise.any([fromFirst, ...others.map(ask)]).catch(() => undefined);
 }
 
-async function registerClusterSecrets(context: LabContext): Promise<void> {
-  if (!context.place.capabilities.hasRealGuests) return;
+/** @returns false if no node has responded, so that the logs may still quote an unknown secret */
+async function registerClusterSecrets(context: LabContext): Promise<boolean> {
+  if (!context.place.capabilities.hasRealGuests || getDrivers(context.lab).cluster.service) return true;
   const query = async (node: HostName) =>
     (await context.hosts.host(node).run(savedCibArgv, { timeoutMs })).stdout || undefined;
-  registerCibSecrets((await queryAnyNode(context, query)) ?? '');
+  const cib = await queryAnyNode(context, query);
+  registerCibSecrets(cib ?? '');
+  return cib !== undefined;
 }
 
 /** Returns lab's version, the kind of guests, and the versions of their software. */

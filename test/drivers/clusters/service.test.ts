@@ -1,7 +1,10 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { getDrivers } from '../../../src/drivers/index.ts';
+import { waitForServiceHealthy } from '../../../src/drivers/clusters/service/steps.ts';
+import { filterLabToNodes } from '../../../src/config/nodes.ts';
 import { assertDefined } from '../../../src/util/assert-defined.ts';
 import { UnreachableError } from '../../../src/model/errors.ts';
+import type { Argv, HostReader } from '../../../src/model/host.ts';
 import { fakeServiceHosts, type HealthResponse, parseServiceLab } from './service-fixture.ts';
 
 const lab = parseServiceLab('stack: none, health: health.sh, units: [etcd.service, proxy]');
@@ -102,4 +105,22 @@ describe('the service view', () => {
     await vi.runAllTimersAsync();
     expect((await service.view(hosts)).troubles).toEqual([]);
   });
+});
+
+test.for([
+  ['unhealthy', 'failed', 'e2 is unhealthy, and its unit proxy has failed and is not being restarted'],
+  ['unhealthy', 'activating', undefined],
+  ['unhealthy', 'inactive', undefined],
+  ['healthy', 'failed', undefined],
+] as const)('a node that is %s, with a unit that is %s, ends the wait: %s', async ([is, state, cause]) => {
+  const health = async (_: unknown, { name }: { name: string }) => ({
+    guest: name,
+    is: name === 'e2' ? is : 'healthy',
+    message: '',
+  });
+  const read = async (argv: Argv) => ({ stdout: `ActiveState=${argv.at(-1) === 'proxy' ? state : 'active'}\n` });
+  const host = { read } as unknown as HostReader;
+  const { waitPolicy } = waitForServiceHealthy(filterLabToNodes(lab), { ...service, health });
+
+  expect(await waitPolicy?.findPermanentCause?.({ host, on: () => host })).toBe(cause);
 });

@@ -87,8 +87,6 @@ export function parseHealthResult(
   // The program itself may use the exit codes of timeout(1), so go by its message.
   if (stderr.includes('timeout: sending signal TERM')) return unclear(`timed out after ${healthTimeoutSeconds} s`);
   if (stderr.includes(outputLimitMessage)) return unclear('produced too much output');
-  if (stderr.startsWith('timeout: failed to run'))
-    return { ...unclear(`could not be run: ${reason}`), isUnrunnable: true };
   if (code === 126 || code === 127) return unclear(`could not be run: ${reason}`);
   if (code !== 0) return { guest, is: 'unhealthy', message: `${guest} is unhealthy: ${reason}` };
   const output = stdout.trim();

@@ -37,10 +37,9 @@ async function planUnitStart(guest: HostReader, unit: string): Promise<readonly 
   return [...reset, command(startUnitsArgv([unit]))].map((change) => ({ ...change, on: guest.name }));
 }
 
-/** Explains why a node will stay unhealthy: its health check cannot run, or systemd has given up on one of its units. */
+/** Explains that a node will stay unhealthy if systemd has given up on one of its units. */
 async function findLastingNodeProblem({ on }: HostReaders, service: SelfManagedService, guest: Guest) {
-  const { is, isUnrunnable, message } = await service.health(on, guest);
-  if (isUnrunnable) return message;
+  const { is } = await service.health(on, guest);
   if (is !== 'unhealthy' && is !== 'unclear') return undefined;
   const hasFailed = async (unit: string) => (await readUnitState(on(guest.name), unit)).active === 'failed';
   const [unit] = await filterAsync(service.units, hasFailed);

@@ -25,10 +25,7 @@ export async function readFailedHealthChecks({ on }: HostReaders, nodes: readonl
 /** Waits until the health program succeeds on every node. */
 export function waitForNodesHealthy(lab: NodesOnlyLab): Task {
   const hint = advise('to repeat the health check, run: ', labSsh(getPrimaryGuest(lab).name, HEALTH_CHECK_PATH));
-  const findPermanentCause = async (readers: HostReaders) =>
-    (await readFailedHealthChecks(readers, lab.guests)).find(({ isUnrunnable }) => isUnrunnable)?.message;
-  const waitPolicy = { timeoutMs: 120_000, hint, findPermanentCause };
-  return waitForCondition('Wait for your health check to pass', waitPolicy, async (readers) => {
+  return waitForCondition('Wait for your health check to pass', { timeoutMs: 120_000, hint }, async (readers) => {
     const failed = await readFailedHealthChecks(readers, lab.guests);
     return failed.map(({ message }) => message).join('; ') || undefined;
   });
