@@ -40,14 +40,9 @@ export function getRequestIntervalMs(
   { hasWriter = true, hasRecovered = false } = {},
 ): number {
   const paceMs = fastestRequestMs / cpuShare;
-  const minMs = hasWriter ? minIntervalMs.writes : minIntervalMs.reads;
-  const usualMs = Math.max(minMs, paceMs, Math.min(2 * paceMs, preciseIntervalMs));
-  const recoveredMs = Math.max(
-    minIntervalMs.writes,
-    fastestRequestMs,
-    Math.min(2 * fastestRequestMs, minIntervalMs.reads),
-  );
-  return Math.min(500, hasRecovered ? recoveredMs : usualMs);
+  const usualMs = Math.max(paceMs, Math.min(2 * paceMs, preciseIntervalMs));
+  const intervalMs = hasRecovered ? Math.min(usualMs, Math.max(fastestRequestMs, minIntervalMs.reads)) : usualMs;
+  return Math.min(500, Math.max(hasWriter ? minIntervalMs.writes : minIntervalMs.reads, intervalMs));
 }
 
 /** The requests of one kind. Times are in milliseconds since the clients started. */

@@ -16,6 +16,6 @@ export interface RequestSource {
 
 /** Polls `isEnough` as `RequestSource.measure` describes. */
 export async function waitForRequests(isEnough: () => boolean, maxDowntimeMs: number, signal?: AbortSignal) {
-  await poll(() => Promise.resolve(isEnough()), { timeoutMs: 2 * maxDowntimeMs + 30_000, intervalMs: 50, signal });
+  await poll(() => Promise.resolve(isEnough()), { timeoutMs: 2 * maxDowntimeMs + 30_000, intervalMs: 100, signal });
   assertNotInterrupted({ signal });
 }

@@ -113,10 +113,6 @@ test('slow clients do not pause between requests once the service has recovered'
   expect(getRequestIntervalMs(170, { hasRecovered: true })).toBe(170);
 });
 
-test('fast clients confirm a recovery quickly, even without a writer', () => {
-  expect(getRequestIntervalMs(10, { hasWriter: false, hasRecovered: true })).toBe(30);
-});
-
 test('without a writer, fast clients send ten requests per second', () => {
   expect(getRequestIntervalMs(1, { hasWriter: false })).toBe(100);
 });
