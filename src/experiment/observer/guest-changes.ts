@@ -17,6 +17,8 @@ export function classifyChangeLine(line: string): GuestChangeKind | undefined {
   // The controller logs its response whenever it is asked whether it is idle.
   if (line.includes('Current ping state')) return undefined;
   if (/^(pacemaker|corosync|fence_)/.test(program)) return 'cluster';
+  // Agents such as pgsql switch users in every monitor and probe. A server that one starts shows up as a process.
+  if (/ pam_unix\((runuser|su)(-l)?:session\)| su\[\d+\]: \(to /.test(line)) return undefined;
   // `ocf_log` from resource-agents logs as `AGENT(RESOURCE)`.
   return /^sshd|^[\w.-]+\(.+\)$/.test(program) ? undefined : 'guest';
 }

@@ -5,6 +5,7 @@ import { classifyChangeLine, ProcessChangeTracker } from '../../../src/experimen
 import type { Argv } from '../../../src/model/host.ts';
 import { findVirtualIpOverlaps } from '../../../src/experiment/observer/overlaps.ts';
 import { buildClusterSample } from '../verdict/scripted-history.ts';
+import { getRoleMaxAgeMs } from '../../../src/experiment/observer/guest-observer.ts';
 
 const journalLine = (text: string) => `1798654775.414263 node1 ${text}`;
 
@@ -18,6 +19,10 @@ test.each([
   [journalLine('pacemaker-controld[246]:  notice: Current ping state: S_IDLE'), undefined],
   [journalLine('fence_xvm[694]: Domain "node2" is ON'), 'cluster'],
   [journalLine('sshd[763]: Accepted publickey for root'), undefined],
+  [journalLine('runuser[90]: pam_unix(runuser:session): session closed for user postgres'), undefined],
+  [journalLine('su[91]: (to root) root on none'), undefined],
+  [journalLine('su[91]: pam_unix(su-l:session): session opened for user root(uid=0) by (uid=0)'), undefined],
+  [journalLine('postgres[92]: received promote request'), 'guest'],
   [journalLine('IPaddr2(address)[812]: INFO: IP status = ok'), undefined],
 ])('the line "%s" indicates a change in: %s', (line, changed) => {
   expect(classifyChangeLine(line)).toBe(changed);
@@ -83,4 +88,12 @@ test.each([
   const overlaps = findVirtualIpOverlaps(web, buildClusterSample(states, 10_000), addressLogs, () => true);
 
   expect(overlaps.map(({ guest }) => guest)).toEqual(overlapping);
+});
+
+test.for([
+  [40, 1500],
+  [800, 4000],
+  [9000, 10_000],
+] as const)('a role whose probe takes %i ms is probed again after %i ms', ([probeMs, maxAgeMs]) => {
+  expect(getRoleMaxAgeMs(probeMs)).toBe(maxAgeMs);
 });
