@@ -1,5 +1,4 @@
 // Compares a no-op `lab up` over real SSH with plain ssh commands that perform the same reads.
-// It also compares with an earlier commit.
 // The lab is provisioned on a simulated host. record.ts records what lab reads there, and ssh-world.mjs replays
 // the responses through one sshd per host.
 import { execFileSync } from 'node:child_process';
@@ -7,18 +6,17 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import process from 'node:process';
-import { buildCommit, runInterleaved, lab, row, run, sh } from './measure.mjs';
+import { runInterleaved, lab, row, run, sh } from './measure.mjs';
 import { serve } from './ssh-world.mjs';
 
 const self = fileURLToPath(import.meta.url);
 const project = fileURLToPath(new URL('..', import.meta.url));
 
-export async function noop({ directory, runs, guests, commit }) {
+export async function noop({ directory, runs, guests }) {
   if (process.getuid() !== 0 || !existsSync('/usr/sbin/sshd')) {
     console.error('noop: skipped because it needs root and openssh-server');
     return [];
   }
-  const earlier = await buildCommit(commit, directory);
   const tsdown = join(project, 'node_modules/.bin/tsdown');
   const built = join(directory, 'record');
   const config = join(project, 'bench/tsdown.config.ts');
@@ -32,7 +30,7 @@ export async function noop({ directory, runs, guests, commit }) {
     sh('node', lab, 'up', '--yes', '--file', file, '--host', `simulated:${world}`);
     writeFileSync(join(scratch, 'recorded.json'), sh('node', join(built, 'record.mjs'), file, world));
     const spaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs), earlier], {
+    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs)], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -40,11 +38,8 @@ export async function noop({ directory, runs, guests, commit }) {
   });
 }
 
-/**
- * Runs inside the namespaces.
- * @param earlier - the lab.js of an earlier commit to compare with
- */
-async function measure(scratch, runs, earlier) {
+/** Runs inside the namespaces. */
+async function measure(scratch, runs) {
   const recorded = JSON.parse(readFileSync(join(scratch, 'recorded.json'), 'utf8'));
   const mounted = join(scratch, 'hosts');
   mkdirSync(mounted);
@@ -66,27 +61,24 @@ async function measure(scratch, runs, earlier) {
     writeFileSync(script, `${recorded.hosts[name].reads.map((read) => `( ${read} )`).join('\n')}\ntrue\n`);
     return `ssh -o BatchMode=yes root@${address} sh -s < ${script} > /dev/null 2>&1 &`;
   });
-  const upTasks = (name, program) => ({
-    [name]: () => {
-      sh('node', program, 'disconnect', ...labFlags);
-      return run(['node', program, 'up', ...labFlags]);
+  const up = () => run(['node', lab, 'up', ...labFlags]);
+  const tasks = {
+    'lab up'() {
+      sh('node', lab, 'disconnect', ...labFlags);
+      return up();
     },
-    [`${name} again`]: () => run(['node', program, 'up', ...labFlags]),
-  });
-  const ssh = () => run(['sh', '-c', `${scripts.join(' ')} wait`]);
-  const tasks = { ...upTasks('lab up', lab), ...upTasks('before', earlier), ssh };
+    'lab up again': up,
+    ssh: () => run(['sh', '-c', `${scripts.join(' ')} wait`]),
+  };
   const results = await runInterleaved(tasks, runs);
   const bench = `noop, ${Object.keys(recorded.addresses).length} guests`;
   return [
     row(bench, 'ssh', results),
-    ...['', ' again'].flatMap((suffix) => [
-      row(bench, `lab up${suffix}`, results, { against: 'ssh' }),
-      row(bench, `lab up${suffix}`, results, { against: `before${suffix}`, atMost: 1.1 }),
-    ]),
+    ...['lab up', 'lab up again'].map((what) => row(bench, what, results, { against: 'ssh' })),
   ];
 }
 
 if (process.argv[1] === self) {
-  const [scratch, runs, earlier] = process.argv.slice(2);
-  process.stdout.write(JSON.stringify(await measure(scratch, Number(runs), earlier)));
+  const [scratch, runs] = process.argv.slice(2);
+  process.stdout.write(JSON.stringify(await measure(scratch, Number(runs))));
 }

@@ -26,7 +26,9 @@ export async function createProject(directory, program, { template, yaml, env })
   const lab = (...args) => measure(() => run`node ${program} ${args}`);
   if (template) await lab('init', '--template', template);
   else writeFileSync(join(cwd, 'lab.yaml'), yaml);
-  return { lab, cwd, [Symbol.asyncDispose]: () => lab('destroy', '--yes') };
+  const timeLibrary = async () =>
+    (await run`node ${join(import.meta.dirname, 'library.mjs')} ${join(program, '../index.js')}`).json();
+  return { lab, timeLibrary, cwd, [Symbol.asyncDispose]: () => lab('destroy', '--yes') };
 }
 
 /** Runs `lab check`, and adds the result of each scenario that has a downtime. */

@@ -18,7 +18,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
 By default, these run. All but the last compare the current build with an earlier commit:
   check         wall and CPU time of the default lab check (25 min per run)
   power         lab check --only power (3 min per run)
-  commands      lab up, a no-op lab up, lab status and a dry run, with containers (6 min per run)
+  commands      lab up, a no-op lab up, lab status, a dry run and the library, with containers (6 min per run)
   vm-commands   the same with two VMs (10 min per run)
   first-run     npm ci && ./lab up in a new clone, without cached images (12 min per run)
   baselines     lab up and the power scenario, compared with a bare script (3 min per run)

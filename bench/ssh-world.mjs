@@ -31,7 +31,9 @@ function createRootfs(scratch, world, name, { commands, files, images, devices }
   for (const path of [upper, work, root]) mkdirSync(path, { recursive: true });
   sh('mount', '-t', 'overlay', 'overlay', '-o', `lowerdir=/,upperdir=${upper},workdir=${work}`, root);
   // A simulated directory, such as /lib, may be a symlink on this machine.
-  sh('sh', '-c', 'tar -C "$1" -cS . | tar -C "$2" -x --keep-directory-symlink', 'sh', join(world, name), root);
+  // The simulator's clock runs ahead.
+  const copy = 'tar -C "$1" -cS . | tar -C "$2" -x --keep-directory-symlink --warning=no-timestamp';
+  sh('sh', '-c', copy, 'sh', join(world, name), root);
   sh('mount', '-t', 'tmpfs', 'tmpfs', join(root, 'dev'));
   sh('cp', '-a', '/dev/null', '/dev/zero', '/dev/random', '/dev/urandom', '/dev/tty', join(root, 'dev'));
   // Major number 240 is reserved for local use, so these nodes lead to no real disk.

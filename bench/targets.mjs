@@ -47,9 +47,10 @@ export const power = (options) => compareChecks('web', ['--only', 'power'], { 'w
 
 const idleCommands = { 'no-op lab up': ['up'], 'lab status': ['status'], 'dry run': ['up', '--dry-run'] };
 
-/** Times a new lab's `lab up` with cached images, and then the commands that change nothing. */
+/** Times a new lab's `lab up` with cached images, and then the commands and library calls that change nothing. */
 function compareCommands(hypervisor, guests, { up, idle }, options) {
-  const targets = { 'lab up': up, ...Object.fromEntries(Object.keys(idleCommands).map((what) => [what, idle])) };
+  const idleNames = [...Object.keys(idleCommands), 'no-op up()', 'status()'];
+  const targets = { 'lab up': up, ...Object.fromEntries(idleNames.map((what) => [what, idle])) };
   const yaml = renderLab(hypervisor, guests);
   return compareBuilds(`${guests} guests, ${hypervisor}`, targets, options, async (program) => {
     await using project = await createProject(options.directory, program, { yaml });
@@ -62,7 +63,7 @@ function compareCommands(hypervisor, guests, { up, idle }, options) {
       const times = await runInterleaved({ [what]: async () => (await lab(...args)).seconds }, 3);
       figures[what] = row('', what, times).seconds;
     }
-    return figures;
+    return { ...figures, ...(await project.timeLibrary()) };
   });
 }
 
