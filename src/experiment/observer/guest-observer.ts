@@ -216,7 +216,8 @@ export class GuestObserver {
       this.#isBooting = !/^(running|degraded)$/m.test(system?.stdout ?? '');
     }
     const reading = await this.#inspection.read(this.shell, resources, cached?.reading, shared);
-    const roleExpiresAt = now + getRoleMaxAgeMs(Date.now() - now);
+    // Without Pacemaker, a promotion may cause no event, and a slow health check is usually just waiting for a peer.
+    const roleExpiresAt = now + getRoleMaxAgeMs(this.#inspection.fences ? Date.now() - now : 0);
     this.#last = { reading, resources, readAt: now, probe: cached?.probe ?? { at: now, roleExpiresAt } };
     return reading;
   }

@@ -40,11 +40,11 @@ const baseDriver = createKvmDriver({
     return libvirtDomainOperations.argv(verb, guest);
   },
   async readState(host, guest) {
-    const [state, isFrozen] = await Promise.all([
-      libvirtDomainOperations.readState(host, guest),
-      isContainerFrozen(host, guest.name),
-    ]);
-    return state === 'running' && isFrozen ? 'paused' : state;
+    // Both reads share a round trip. The second may fail while a stopped container's cgroup is being removed.
+    const reads = [libvirtDomainOperations.readState(host, guest), isContainerFrozen(host, guest.name)] as const;
+    await Promise.allSettled(reads);
+    const [state, isFrozen] = reads;
+    return (await state) === 'running' && (await isFrozen) ? 'paused' : state;
   },
 });
 
