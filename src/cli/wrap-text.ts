@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import wrapAnsi from 'wrap-ansi';
 import { redactSecrets } from '../model/redact.ts';
 
-/* wrap-ansi takes about as long to load as Node takes to start, so `lab up` and `lab status` must not import this file. */
+/* wrap-ansi takes as long to load as Node to start, so `lab up` and `lab status` must not import this file. */
 
 /** Word-wraps text. It is redacted first, because a line break could separate a secret from what marks it. */
 export const wrapText = (text: string, width: number, options?: Parameters<typeof wrapAnsi>[2]): string =>

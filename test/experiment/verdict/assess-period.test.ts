@@ -212,5 +212,5 @@ test.for<[string, StateTimeline, number]>([
 ])('requests count from when the cluster last changed if it %s', ([, story, second]) => {
   const { history } = simulateFault({ story });
 
-  expect(getSettledAt(history)).toBe(history.periods[1]!.at + 1000 * second);
+  expect(getSettledAt(history)).toBe(Number(history.periods[1]?.at) + 1000 * second);
 });

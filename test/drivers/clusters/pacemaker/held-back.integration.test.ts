@@ -93,7 +93,7 @@ test.for<[string, Partial<CibSections>]>([
   expect(await judge(sections)).toEqual({ isHeldBack: false, isUnplaceable: false });
 });
 
-test('a resource that must keep away from a clone that runs everywhere is unplaceable, but not on purpose', async () => {
+test('a resource that must avoid a clone that runs everywhere is unplaceable, but not on purpose', async () => {
   const resources = `<clone id="c">${dummyXml('all')}</clone>${web}`;
 
   const result = await judge({ resources, constraints: follows('web', 'c', '-INFINITY') });
