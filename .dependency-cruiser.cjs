@@ -43,7 +43,7 @@ const inside = (layer) => `^${layer}/`;
 
 /** The places where text leaves lab, and those that cut it on the way, after which a secret is not recognised. */
 const redactingFiles = [
-  'cli/(terminal|observer|layout|reporters/terminal-view)',
+  'cli/(terminal|observer|layout|wrap-text|reporters/terminal-view)',
   'engine/journal',
   'experiment/report/(manifest|junit|lab-file)',
   '(open-lab|redact-calls)',

@@ -16,14 +16,15 @@ const guestStates = {
 
 const roles = { leader: 'promoted', follower: 'started', none: 'stopped' } as const;
 
-function getRole(health: ServiceNodeHealth): keyof typeof roles {
+/** Returns a guest's role in the service. An unhealthy guest has none. */
+export function getServiceRole(health: ServiceNodeHealth): keyof typeof roles {
   if (isServiceLeader(health)) return 'leader';
   return health.is === 'healthy' ? 'follower' : 'none';
 }
 
 /** Returns two log lines: one for the guest's health and one for its role. */
 export function formatHealthLogLines(health: ServiceNodeHealth): readonly string[] {
-  const role = getRole(health);
+  const role = getServiceRole(health);
   return [`lab-health: ${health.is}: ${health.message}`, `lab-health: role: ${role}`];
 }
 

@@ -1,8 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { isServiceLeader } from '../../../drivers/clusters/service/view.ts';
 import type { ServiceNodeHealth } from '../../../drivers/clusters/view.ts';
 import { getErrorMessage } from '../../../model/errors.ts';
-import { formatHealthLogLines } from '../../clusters/service/events.ts';
+import { formatHealthLogLines, getServiceRole } from '../../clusters/service/events.ts';
 import type { ReportLogEntry } from '../../history/log-entry.ts';
 
 /** The delay between runs of a guest's health check. It takes as much CPU time as several client requests. */
@@ -44,7 +43,7 @@ export class HealthFollower {
       const lines = formatHealthLogLines(health);
       for (const text of lines) if (!previousLines.includes(text)) this.journal.push({ at, from: health.guest, text });
       previousLines = lines;
-      this.isLeader = isServiceLeader(health);
+      this.isLeader = getServiceRole(health) === 'leader';
       if (!(await this.#waitUntilDue(requestedAt))) return;
     }
   }
