@@ -154,7 +154,7 @@ class WaitTimeoutError extends LabError {}
 
 const busyMessage = 'the cluster is still starting or stopping resources';
 
-/** The first node's response is often enough, so the number of polled nodes doubles only at this interval. */
+/** The delay before polling the other nodes, since the first node's response is often enough. */
 const headStartMs = 400;
 
 /** Describes what is still outstanding, for use in a timeout message. Returns undefined once the wait is over. */
@@ -188,8 +188,7 @@ export async function pollClusterView(
   const controller = new AbortController();
   const signal = session.signal ? AbortSignal.any([session.signal, controller.signal]) : controller.signal;
   const watch = async (guest: Guest, n: number) => {
-    if (n > 0)
-      await setTimeout(headStartMs * Math.ceil(Math.log2(n + 1)), undefined, { signal }).catch(() => undefined);
+    if (n > 0) await setTimeout(headStartMs, undefined, { signal }).catch(() => undefined);
     const readOnce = async () => {
       // Ask first, because a view that is read earlier may predate the cluster's last action.
       const isBusy = untilIdle && isIdle && !(await isIdle(hosts.host(guest.name)));

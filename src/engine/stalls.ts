@@ -59,11 +59,11 @@ export function createStallDetector(
 }
 
 /**
- * Asks for a step's own `findPermanentCause` as often as in a stalled wait. The polled state is ignored, because it may
- * quote a program whose messages contain the time.
+ * Calls a step's own `findPermanentCause` on the stall detector's schedule. It does not wait for the polled state to
+ * stop changing, because that text may contain timestamps.
  * @returns a function to call after each poll, which throws a permanent cause
  */
-export function createDeadEndDetector(step: Step<Task>, options: StallOptions, readers: HostReaders) {
+export function createPermanentFailureCheck(step: Step<Task>, options: StallOptions, readers: HostReaders) {
   const { findPermanentCause, hint } = step.waitPolicy ?? {};
   const detectStall = createStallDetector(step, {
     ...options,

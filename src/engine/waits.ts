@@ -6,7 +6,7 @@ import type { HostReaders, WaitPolicy, Step, Task } from '../model/step.ts';
 import { type StepAssessment, assessStep } from './plan.ts';
 import { createStepReaders, type ReadContext } from './readers.ts';
 import type { EngineOptions } from './engine-options.ts';
-import { createDeadEndDetector, createStallDetector } from './stalls.ts';
+import { createPermanentFailureCheck, createStallDetector } from './stalls.ts';
 import { advise, labUp, type Hint, joinOptionalHints } from '../model/hint.ts';
 
 /**
@@ -50,7 +50,7 @@ export async function pollUntilUpToDate(
   let retriesLeft = waitPolicy?.maxRetries ?? 0;
   const rerun = rerunDependencies && (() => rerunDependencies(step, reportProgress));
   const detectStall = stalls && createStallDetector(step, stalls, rerun);
-  const assertMaySucceed = stalls && createDeadEndDetector(step, stalls, readers);
+  const assertMaySucceed = stalls && createPermanentFailureCheck(step, stalls, readers);
   const sleep = (ms: number) => setTimeout(ms, undefined, { signal }).catch(() => signal?.throwIfAborted());
   if (waitPolicy?.startsSlowly) await sleep(Math.min(1000, 20 * minIntervalMs));
   for (;;) {

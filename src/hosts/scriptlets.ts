@@ -84,7 +84,7 @@ const combinableScriptlet = <T>(program: string, path: string, parse: Parser<T>)
 });
 
 /** Splits the result of one invocation for several paths. Each error line names its path first. */
-export function splitJointResult({ stdout, stderr }: ScriptletResult): ReadonlyMap<string, ScriptletResult> {
+export function splitResultByPath({ stdout, stderr }: ScriptletResult): ReadonlyMap<string, ScriptletResult> {
   const results = new Map<string, ScriptletResult>();
   for (const [line, path = ''] of stderr.matchAll(/^\S+: [^/\n]*(\/[\w./@-]*).*\n/gm))
     results.set(path, { code: 1, stdout: Buffer.alloc(0), stderr: line });

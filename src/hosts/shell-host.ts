@@ -272,7 +272,7 @@ export class ShellHost implements Host {
       if (program === undefined) return [];
       const paths = reads.map(({ joint }) => joint?.path ?? '');
       const resolve = (result: scripts.ScriptletResult) => {
-        const results = scripts.splitJointResult(result);
+        const results = scripts.splitResultByPath(result);
         for (const [n, read] of reads.entries()) {
           const own = results.get(paths[n] ?? '');
           // If the combined invocation says nothing about a file, read that file alone to get the error.

@@ -27,27 +27,11 @@ interface SampleRequest {
   readonly controller?: GuestObserver;
 }
 
-/** A guest's last reading. Times are in epoch milliseconds. */
-interface CachedReading {
-  readonly reading: GuestReading;
-  readonly resources: readonly TopLevelResource[];
-  /** When the reading started. */
-  readonly readAt: number;
-  /** When the last reading that probed the agents started, and when its result becomes too old to tell their roles. */
-  readonly probe: { readonly at: number; readonly roleExpiresAt: number };
-}
-
 /** How long to wait for a guest before querying the hypervisor. */
 const responseWaitMs = 1000;
 
 /** Some changes produce no event, so cached data expires at these ages. */
-const maxAgeMs = { power: 1000, cluster: 3000 };
-
-/**
- * Returns the age at which a role is probed again. An agent such as pgsql needs half a second of CPU time for that,
- * and continuous probes would slow down the cluster.
- */
-export const getRoleMaxAgeMs = (probeMs: number): number => Math.min(Math.max(1500, 5 * probeMs), 10_000);
+const maxAgeMs = { power: 1000, cluster: 3000, role: 1500 };
 
 /** The cluster logs in bursts. Re-read it after a `gap` in the log, or after the `longest` wait at most. */
 const debounceMs = { gap: 150, longest: 1000 };
@@ -73,7 +57,9 @@ export class GuestObserver {
   #processes = new ProcessChangeTracker();
   /** When each kind of change last occurred, counting from the start of the last reading. */
   readonly #changes = new Map<GuestChangeKind, number>();
-  #last: CachedReading | undefined;
+  /** The last reading. It started at `readAt`, and the agents were last probed at `probedAt`. */
+  #last:
+    { reading: GuestReading; resources: readonly TopLevelResource[]; readAt: number; probedAt: number } | undefined;
   /** Set if the hypervisor last reported the guest as off or paused. */
   #lastHalt: { power: 'off' | 'paused'; at: number } | undefined;
 
@@ -200,12 +186,11 @@ export class GuestObserver {
 
   async #readChanges({ resources, probedSince, controller }: SampleRequest): Promise<GuestReading> {
     const now = Date.now();
+    // A server can change its role without any event.
+    const since = Math.max(probedSince, resources.some((resource) => resource.isPromotable) ? now - maxAgeMs.role : 0);
     const last = this.#last;
     const isCovered = last?.resources === resources && this.#listener.confirmCoverage();
-    // A server can change its role without any event.
-    const isRoleDue = resources.some(({ isPromotable }) => isPromotable) && now > (last?.probe.roleExpiresAt ?? 0);
-    const isProbeCurrent = isCovered && last.probe.at >= probedSince && !isRoleDue && !this.#changes.has('guest');
-    const cached = isProbeCurrent ? last : undefined;
+    const cached = isCovered && last.probedAt >= since && !this.#changes.has('guest') ? last : undefined;
     const shared = cached && this.#getSharedView(controller);
     if (cached && controller && shared && (controller.#last?.readAt ?? 0) <= cached.readAt) return cached.reading;
     if (cached && !shared && probedSince === 0 && !this.#isClusterDue(now - cached.readAt)) return cached.reading;
@@ -216,9 +201,7 @@ export class GuestObserver {
       this.#isBooting = !/^(running|degraded)$/m.test(system?.stdout ?? '');
     }
     const reading = await this.#inspection.read(this.shell, resources, cached?.reading, shared);
-    // Without Pacemaker, a promotion may cause no event, and a slow health check is usually just waiting for a peer.
-    const roleExpiresAt = now + getRoleMaxAgeMs(this.#inspection.fences ? Date.now() - now : 0);
-    this.#last = { reading, resources, readAt: now, probe: cached?.probe ?? { at: now, roleExpiresAt } };
+    this.#last = { reading, resources, readAt: now, probedAt: cached?.probedAt ?? now };
     return reading;
   }
 

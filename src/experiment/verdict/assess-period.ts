@@ -63,7 +63,7 @@ export function listSteadySamples(history: FaultHistory, period: ObservationPeri
 }
 
 /**
- * Returns when the cluster reached the state in which a history ends, whether that is the expected one or not.
+ * Returns when the cluster entered its final state in a history, even if it is stuck in the wrong state.
  * @returns epoch milliseconds, or undefined if the last period has no samples
  */
 export function getSettledAt(history: FaultHistory): number | undefined {

@@ -5,7 +5,6 @@ import { classifyChangeLine, ProcessChangeTracker } from '../../../src/experimen
 import type { Argv } from '../../../src/model/host.ts';
 import { findVirtualIpOverlaps } from '../../../src/experiment/observer/overlaps.ts';
 import { buildClusterSample } from '../verdict/scripted-history.ts';
-import { getRoleMaxAgeMs } from '../../../src/experiment/observer/guest-observer.ts';
 
 const journalLine = (text: string) => `1798654775.414263 node1 ${text}`;
 
@@ -88,12 +87,4 @@ test.each([
   const overlaps = findVirtualIpOverlaps(web, buildClusterSample(states, 10_000), addressLogs, () => true);
 
   expect(overlaps.map(({ guest }) => guest)).toEqual(overlapping);
-});
-
-test.for([
-  [40, 1500],
-  [800, 4000],
-  [9000, 10_000],
-] as const)('a role whose probe takes %i ms is probed again after %i ms', ([probeMs, maxAgeMs]) => {
-  expect(getRoleMaxAgeMs(probeMs)).toBe(maxAgeMs);
 });

@@ -114,7 +114,7 @@ export function canJudgeAvailability(history: FaultHistory, settledAt: number): 
     outages: listOutages(stream, excusedUntil),
     flapping: assessFlapping(stream, { excusedUntil, countsFrom, failback: findFailback(history) }),
   }));
-  // The last successes must show that the failures have stopped since they ceased to be excused.
+  // Successes count only after the period in which failures are tolerated, since they must prove a full recovery.
   const successesFrom = Number.isFinite(excusedUntil) ? Math.max(settledAt, excusedUntil) : settledAt;
   const isSteady = ({ requests, outages, flapping }: (typeof streams)[number]) => {
     const successes = requests.filter(({ from, answered }) => answered && from >= successesFrom).length;

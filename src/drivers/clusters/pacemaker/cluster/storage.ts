@@ -1,7 +1,7 @@
 import { hasNewGuests, type Lab, type SharedStorage } from '../../../../config/lab.ts';
 import type { HostName } from '../../../../model/host.ts';
 import type { Task } from '../../../../model/step.ts';
-import { placeholderChange, wait } from '../../../../model/change.ts';
+import { placeholderChange } from '../../../../model/change.ts';
 import { task } from '../../../../steps/task.ts';
 import { planCibUpdate, readCib } from '../cib.ts';
 import { type PacemakerState, readPacemakerState, planResourceRetry } from '../crm-mon.ts';
@@ -39,17 +39,13 @@ export function waitForSharedDiskMounted(on: HostName, lab: Lab, guests = lab.gu
   const title = 'Wait for all guests to mount the shared disk';
   const expectedChanges = hasNewGuests(lab) ? [retryMountDescription] : [];
   return task({ title, waitPolicy, expectedChanges }, async ({ host }) => {
-    const state = await readPacemakerState(host);
+    const state = await readPacemakerState(host, { withAllFailCounts: true });
     // A guest in standby runs no resources, so do not wait for it.
     const mounted = [...(state?.runs.get(storageResourceIds.fileSystem) ?? []), ...(state?.standby ?? [])];
     const missing = guests.map(({ name }) => name).filter((name) => !mounted.includes(name));
     if (missing.length === 0) return [];
     if (state) assertMountAllowed(lab, state, missing, on);
-    const problem = `not mounted on ${missing.join(', ')}`;
-    // On an emulated guest, every further read delays the mount.
-    if (state?.changing.length && state.failed.length === 0) return [wait(problem)];
-    const withFailures = await readPacemakerState(host, { withAllFailCounts: true });
-    return planResourceRetry(withFailures, Object.values(storageResourceIds), problem);
+    return planResourceRetry(state, Object.values(storageResourceIds), `not mounted on ${missing.join(', ')}`);
   });
 }
 
