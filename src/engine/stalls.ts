@@ -1,4 +1,4 @@
-import { LabError, readIfReachable } from '../model/errors.ts';
+import { type LabError, readIfReachable } from '../model/errors.ts';
 import type { HostReaders, Step, Task } from '../model/step.ts';
 
 /** How to handle a wait that is making no progress. */
@@ -64,13 +64,7 @@ export function createStallDetector(
  * @returns a function to call after each poll, which throws a permanent cause
  */
 export function createPermanentFailureCheck(step: Step<Task>, options: StallOptions, readers: HostReaders) {
-  const { findPermanentCause, hint } = step.waitPolicy ?? {};
-  const detectStall = createStallDetector(step, {
-    ...options,
-    async findPermanentCause() {
-      const cause = findPermanentCause && (await readIfReachable(() => findPermanentCause(readers)));
-      return cause === undefined ? undefined : new LabError(cause, hint);
-    },
-  });
+  const findPermanentCause = () => readIfReachable(async () => step.waitPolicy?.findPermanentCause?.(readers));
+  const detectStall = createStallDetector(step, { ...options, findPermanentCause });
   return () => detectStall('');
 }

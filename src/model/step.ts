@@ -1,5 +1,6 @@
 import type { BasicChange, Change } from './change.ts';
 import type { Argv, Host, HostName, CommandResult, HostReader } from './host.ts';
+import type { LabError } from './errors.ts';
 import type { Hint } from './hint.ts';
 
 export type StepId = string;
@@ -32,7 +33,7 @@ export interface WaitPolicy {
   /** Returns further advice that depends on the state of the hosts. */
   readonly findWorkaround?: (readers: HostReaders) => Promise<Hint | undefined>;
   /** Returns a reason why waiting is pointless. The wait fails once it has given the same one twice in a row. */
-  readonly findPermanentCause?: (readers: HostReaders) => Promise<string | undefined>;
+  readonly findPermanentCause?: (readers: HostReaders) => Promise<LabError | undefined>;
   /** Briefly describes the current state, for progress output during the wait. */
   readonly state?: (readers: HostReaders) => Promise<string>;
   /** Returns output that explains a failure, such as the tail of a console log (see src/steps/diagnostics.ts). */

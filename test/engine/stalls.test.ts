@@ -70,21 +70,21 @@ describe('a wait without progress', () => {
 
 describe('a step that knows when waiting is pointless', () => {
   /** The state quotes the time, so the wait never looks stalled. */
-  const runWith = (findCause: (seconds: number) => string | undefined) =>
+  const runWith = (findCause: (seconds: number) => LabError | undefined) =>
     run((seconds) => {
       const step = createWaitingStep(() => (seconds() < 500 ? `refused at ${seconds()}` : undefined));
       return [{ ...step, waitPolicy: { ...waitPolicy, findPermanentCause: async () => findCause(seconds()) } }];
     }, {});
 
   test('fails once it has named the same cause twice', async () => {
-    const { failure, seconds } = await runWith(() => 'the unit has failed');
+    const { failure, seconds } = await runWith(() => new LabError('the unit has failed'));
 
     expect(failure?.message).toBe('the unit has failed');
     expect(Math.round(seconds / 10) * 10).toBe(90);
   });
 
   test('goes on if the cause has gone by the second look', async () => {
-    const { failure } = await runWith((seconds) => (seconds < 70 ? 'the unit has failed' : undefined));
+    const { failure } = await runWith((seconds) => (seconds < 70 ? new LabError('the unit has failed') : undefined));
 
     expect(failure).toBeUndefined();
   });

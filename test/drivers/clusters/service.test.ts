@@ -122,5 +122,8 @@ test.for([
   const host = { read } as unknown as HostReader;
   const { waitPolicy } = waitForServiceHealthy(filterLabToNodes(lab), { ...service, health });
 
-  expect(await waitPolicy?.findPermanentCause?.({ host, on: () => host })).toBe(cause);
+  const error = await waitPolicy?.findPermanentCause?.({ host, on: () => host });
+
+  expect(error?.message).toBe(cause);
+  expect(error?.hint?.includes('ssh e2 ')).toBe(cause && true);
 });

@@ -2,7 +2,7 @@ import { readUnitState } from '../../../facts/unit-state.ts';
 import type { NodesOnlyLab } from '../../../config/nodes.ts';
 import { HEALTH_CHECK_PATH } from '../../../config/paths.ts';
 import { type Change, command } from '../../../model/change.ts';
-import { RefusedError } from '../../../model/errors.ts';
+import { LabError, RefusedError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
 import type { HostReaders, Task } from '../../../model/step.ts';
 import { waitForCondition, task } from '../../../steps/task.ts';
@@ -37,19 +37,24 @@ async function planUnitStart(guest: HostReader, unit: string): Promise<readonly 
   return [...reset, command(startUnitsArgv([unit]))].map((change) => ({ ...change, on: guest.name }));
 }
 
+const adviseHealthCheck = ({ name }: Guest) =>
+  advise('to repeat the health check, run: ', labSsh(name, HEALTH_CHECK_PATH));
+
 /** Explains that a node will stay unhealthy if systemd has given up on one of its units. */
 async function findLastingNodeProblem({ on }: HostReaders, service: SelfManagedService, guest: Guest) {
   const { is } = await service.health(on, guest);
   if (is !== 'unhealthy' && is !== 'unclear') return undefined;
   const hasFailed = async (unit: string) => (await readUnitState(on(guest.name), unit)).active === 'failed';
   const [unit] = await filterAsync(service.units, hasFailed);
-  return unit && `${guest.name} is unhealthy, and its unit ${unit} has failed and is not being restarted`;
+  if (unit === undefined) return undefined;
+  const message = `${guest.name} is unhealthy, and its unit ${unit} has failed and is not being restarted`;
+  return new LabError(message, adviseHealthCheck(guest));
 }
 
 /** Waits until all nodes are healthy and there is exactly one leader. */
 export function waitForServiceHealthy(lab: NodesOnlyLab, service: SelfManagedService): Task {
   const { name, units, view } = service;
-  async function findPermanentCause(readers: HostReaders): Promise<string | undefined> {
+  async function findPermanentCause(readers: HostReaders): Promise<LabError | undefined> {
     const problems = await Promise.all(lab.guests.map((guest) => findLastingNodeProblem(readers, service, guest)));
     return problems.find(Boolean);
   }
@@ -58,7 +63,7 @@ export function waitForServiceHealthy(lab: NodesOnlyLab, service: SelfManagedSer
     const guest = lab.guests.find((node) => !online.includes(node.name)) ?? getPrimaryGuest(lab);
     return flatMapAsync(units, (unit) => readDiagnosticOutput(on(guest.name), unitJournalArgv(unit)));
   }
-  const hint = advise('to repeat the health check, run: ', labSsh(getPrimaryGuest(lab).name, HEALTH_CHECK_PATH));
+  const hint = adviseHealthCheck(getPrimaryGuest(lab));
   const settle = { timeoutMs: 180_000, hint, diagnose, findPermanentCause };
   const title = `Wait for ${name} to be healthy with one leader`;
   const healthy = waitForCondition(title, settle, async ({ on }) => {
